@@ -16,6 +16,7 @@ declare! {
     about "A record acknowledged with acks=all is read at the offset that its producer received, and no two records get the same offset.";
     judged_by Check: AckedOffsetHoldsTheRecord;
     leads_to [];
+    relies_on OwnTopic;
     finds TwoRecordsAcked "two records were acknowledged at {partition}" ["one" "another"];
     finds AckedElsewhere "{detail} was acknowledged at {partition} and stands at" ["record" "acked" "read"]
         as AnsweredWrongOffset;

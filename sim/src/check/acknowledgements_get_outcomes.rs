@@ -17,6 +17,7 @@ declare! {
     about "A share consumer that goes on running tells its application for each acknowledgement whether it counts (KIP-932).";
     judged_by Check: AcknowledgementsGetOutcomes::default();
     leads_to [share_groups_finish];
+    relies_on Nothing;
     finds DropsAcknowledgement "{node} never tells the outcome of an acknowledgement in {partition}" as DroppedAcknowledgements;
 }
 

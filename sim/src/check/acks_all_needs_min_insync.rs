@@ -9,6 +9,7 @@ declare! {
     about "acks=all writes succeed only while min.insync.replicas replicas are in sync. With ELR the high watermark stands still otherwise (KIP-966).";
     judged_by Check: AcksAllNeedsMinInsync;
     leads_to [committed_records_exist];
+    relies_on OwnTopic;
     finds AcknowledgesBelowMinInsync
         "{node} acknowledges to acks=all with in sync, fewer than, in {partition}"
         ["leader" "in sync" "asked for"] as AcknowledgedBelowMinInsync;

@@ -26,6 +26,7 @@ declare! {
     about "A producer without transactions sends a batch after linger.ms, and sooner only if it is full or flushed. It backs off before a retry to the same leader. It expires the batch after delivery.timeout.ms, and no sooner.";
     judged_by Inspect: BatchesLeaveOnTime;
     leads_to [];
+    relies_on Nothing;
     finds BatchMistimed "{node} does not time a batch by {detail}";
 }
 

@@ -14,6 +14,7 @@ declare! {
     about "A producer never commits a transaction of which a record has failed, and never goes on with one in a new producer epoch (KIP-98, KIP-360).";
     judged_by Check: BrokenTransactionsAbort::default();
     leads_to [no_torn_transactions transactions_end_one_way];
+    relies_on Nothing;
     finds CommittedIncomplete "{node} commits a transaction with a failed record" as CommittedIncomplete;
     finds RaisedEpochInTransaction "{node} goes on with a transaction in a new epoch"
         as RaisedEpochInTransaction;

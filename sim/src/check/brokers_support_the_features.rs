@@ -7,6 +7,7 @@ declare! {
     about "No broker is registered that does not support the level of each feature, and no level is raised past such a broker (KIP-584).";
     judged_by Check: BrokersSupportTheFeatures;
     leads_to [];
+    relies_on Cluster;
     finds BrokerTooOld "{node} serves and does not support a feature"
         as RegisteredOldBroker at [BrokerEpochReceived] but "the controller must reject it";
 }

@@ -17,6 +17,7 @@ declare! {
     about "Every unfenced member of the ISR and of the ELR has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.";
     judged_by Check: CandidatesHaveAllCommitted::default();
     leads_to [leader_has_all_committed];
+    relies_on OwnTopic;
     finds CandidateLacksRecords "{node} could be elected for {partition} without every committed record"
         ["candidate" "committed" "in sync" "lossy"];
 }

@@ -21,6 +21,7 @@ declare! {
     about "A client sends heartbeats in time. It refreshes metadata that is old, or in doubt after an error. It does not repeat heartbeats, commits and failed requests faster than its intervals and back-offs allow.";
     judged_by Inspect: ClientsKeepTheirPace;
     leads_to [];
+    relies_on Nothing;
     finds ClientTooSlow "{node} is late with {detail}";
     finds ClientTooQuick "{node} is too quick with {detail}";
 }

@@ -9,6 +9,7 @@ declare! {
     about "Metadata that the quorum leader commits is flushed to disk by a majority of the voters, and stays there.";
     judged_by Check: CommittedMetadataIsDurable { look: false };
     leads_to [quorum_leader_has_all_committed];
+    relies_on Nothing;
     finds MetadataNotDurable "committed metadata is flushed by of voters" ["committed" "flushed"]
         as CommittedUnflushed;
 }

@@ -11,6 +11,7 @@ declare! {
     about "Some replica, running or not, has all committed records, as long as fewer than min.insync.replicas disks lost records.";
     judged_by Check: CommittedRecordsExist;
     leads_to [candidates_have_all_committed];
+    relies_on OwnTopic;
     finds CommittedOnNoReplica "committed records of {partition} are on no replica"
         ["committed" "kept" "lossy"];
 }

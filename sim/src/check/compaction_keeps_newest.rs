@@ -23,6 +23,7 @@ declare! {
     about "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, the last batch of each producer, and the log end. It removes all older records and those of aborted transactions.";
     judged_by Inspect: CompactionKeepsNewest::default();
     leads_to [];
+    relies_on OwnTopic;
     finds CleanedWrongly "{node} cleans {partition} otherwise than it may" ["wrong" "log"];
 }
 

@@ -18,6 +18,7 @@ declare! {
     about "A consumer whose last record was lost in an election does not read on behind it in the new leader's log (KIP-320).";
     judged_by Check: ConsumersNoticeTruncation::default();
     leads_to [no_skipped_records];
+    relies_on OwnTopic;
     finds MissedTruncation "{node} reads on in {partition} although its last records are lost";
 }
 

@@ -7,6 +7,7 @@ declare! {
     about "The quorum leader becomes the active controller. With ZooKeeper, a broker does.";
     judged_by Check: ControllerIsActive;
     leads_to [];
+    relies_on Nothing;
     finds NoActiveController "no controller is active" ["quorum"]
         as Noticed at [QuorumLeaderElected ControllerResigned ControllerActivated]
         but "no controller became active";

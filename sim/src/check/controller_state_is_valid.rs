@@ -14,6 +14,7 @@ declare! {
     about "ISR and ELR are disjoint subsets of the replicas, the leader is unfenced and in the ISR, fenced brokers are not in the ISR, and elections are clean unless the topic allows others.";
     judged_by Check: ControllerStateIsValid::default();
     leads_to [];
+    relies_on Cluster;
     finds ForbiddenUncleanElection "an unclean election for {partition}, which does not allow it" ["elected"]
         as ElectedOutsideIsr but "the topic does not allow unclean elections";
     finds StrangerInSync

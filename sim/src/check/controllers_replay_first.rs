@@ -9,6 +9,7 @@ declare! {
     about "A controller becomes active only when it has replayed all records of its metadata log.";
     judged_by Check: ControllersReplayFirst;
     leads_to [controller_state_is_valid epochs_increase producer_ids_are_unique brokers_are_unfenced];
+    relies_on Nothing;
     finds ActiveBeforeReplay "{node} becomes active before it has replayed its log" as ActiveBeforeReplay;
 }
 

@@ -19,6 +19,7 @@ declare! {
     about "A server allows or denies an operation as the ACLs say that it has applied: a denial wins. A broker's ACLs are not older than its process (KIP-801).";
     judged_by Check: DecisionsFollowAcls::default();
     leads_to [refused_clients_recover clients_recover clients_make_progress];
+    relies_on Cluster;
     finds DecisionAgainstAcls "{node} decides against its ACLs" as DecidedAgainstAcls;
     finds DecisionByOldAcls "{node} decides by ACLs that are older than its process" as DecidedByOldAcls;
 }

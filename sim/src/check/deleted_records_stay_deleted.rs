@@ -16,6 +16,7 @@ declare! {
     about "After a controlled shutdown, a log starts where it did before: records that DeleteRecords has removed do not come back (KIP-107).";
     judged_by Check: DeletedRecordsStayDeleted::default();
     leads_to [];
+    relies_on OwnTopic;
     finds LogStartGoesBack "{node} has deleted records of {partition} again after a shutdown"
         as RestoredDeletedRecords at [Recovered] but "the log start must be saved";
 }

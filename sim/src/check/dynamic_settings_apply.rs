@@ -9,6 +9,7 @@ declare! {
     about "A broker uses its own dynamic setting, or else that for all brokers, or else the one with which it was started (KIP-226).";
     judged_by Inspect: DynamicSettingsApply;
     leads_to [];
+    relies_on Nothing;
     finds SettingIgnored "{node} ignores a setting" as IgnoredSetting but "the metadata has another value";
     finds RemovedSettingStays "{node} keeps a setting that was removed" as KeptRemovedSetting
         but "the setting was removed";

@@ -14,6 +14,7 @@ declare! {
     about "A leader epoch and an offset identify at most one record, on all replicas and at all times.";
     judged_by Check: EpochAndOffsetNameOneRecord::default();
     leads_to [replicas_agree isr_members_agree];
+    relies_on OwnTopic;
     finds TwoRecordsInOneEpoch "epoch offset of {partition} names two records" ["first" "second"];
 }
 

@@ -20,6 +20,7 @@ declare! {
     about "A replica's leader epoch cache has the start offset of every epoch in its log, and no other epoch except the one the replica was just elected for (KIP-101).";
     judged_by Inspect: EpochCacheMatchesLog::default();
     leads_to [replicas_agree];
+    relies_on OwnTopic;
     finds EpochCachedElsewhere "the epoch cache of {partition} on {node} is wrong: epoch starts at, not at"
         ["cache" "log" "reaches"];
     finds EpochNotCached

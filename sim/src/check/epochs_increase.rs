@@ -12,6 +12,7 @@ declare! {
     about "The controller never reuses a leader epoch, partition epoch or broker epoch. A process that registers again keeps its broker epoch.";
     judged_by Check: EpochsIncrease;
     leads_to [];
+    relies_on Cluster;
     finds RegisteredProcessAgain "{node} gets a second broker epoch for one process" as RegisteredTwice
         but "the same process was registered already";
     finds ControllerLowersLeaderEpoch "the controller goes back in {partition}: leader epoch after"

@@ -21,6 +21,7 @@ declare! {
     about "A broker reports each write that it acknowledges, each read and divergence that it returns, each ISR that it proposes, and each change of a group. With simulated threads it reports each response.";
     judged_by Inspect: EventsMatchMessages;
     leads_to [];
+    relies_on Nothing;
     finds EventMissing "{node} does not report {detail}";
 }
 

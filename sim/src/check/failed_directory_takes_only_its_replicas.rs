@@ -9,6 +9,7 @@ declare! {
     about "Only the replicas in a log directory that has failed go offline. They stay offline, and no empty log takes their place (KIP-112).";
     judged_by Check: FailedDirectoryTakesOnlyItsReplicas;
     leads_to [log_offsets_increase candidates_have_all_committed];
+    relies_on Cluster;
     finds HealthyReplicaOffline "{node} takes a replica offline whose directory works";
     finds OfflineReplicaCreatedAgain "{node} creates an offline replica again"
         as CreatedOfflineReplica at [LogPlaced] but "the replica is offline";

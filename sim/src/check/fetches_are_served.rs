@@ -28,6 +28,7 @@ declare! {
     about "A Fetch waits only while its server has neither records nor a newer leader epoch for it. Otherwise it waits for max.wait.ms. A response keeps the size limits, and tells a follower the high watermark. A follower that fetches at the log end stays in the ISR.";
     judged_by Inspect: FetchesAreServed;
     leads_to [leaders_fence_followers];
+    relies_on Nothing;
     finds FetchNotWoken "{node} lets a Fetch wait despite {detail}";
     finds FetchAnsweredWrongly "{node} answers a Fetch {detail}";
     finds FetchNotCounted "{node} removes from the ISR {detail}";

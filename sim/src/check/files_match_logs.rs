@@ -28,6 +28,7 @@ declare! {
     about "A server whose disk has nothing to do has a whole file for each segment, an index for each full one, its leader epochs and readable producer snapshots. Indexes fit the batches, and the records of internal topics have Kafka's layout. It has removed the files that it no longer needs. It reports damage only after a crash or a fault of its disk.";
     judged_by Inspect: FilesMatchLogs::default();
     leads_to [];
+    relies_on Nothing;
     finds FileMissing "{node} lacks a file: {detail}";
     finds FileLeftOver "{node} leaves a file behind: {detail}";
     finds FileDiffers "a file of {node} is not as its memory says: {detail}";

@@ -9,6 +9,7 @@ declare! {
     about "A follower's high watermark covers only records that it shares with the leader, and is never higher than a leader's.";
     judged_by Check: FollowerHighWatermarkIsShared;
     leads_to [no_truncation_below_high_watermark];
+    relies_on OwnTopic;
     finds FollowerCommitsUnshared
         "{node} takes for committed in {partition} what it does not share with its leader"
         ["adopted" "announced" "shared"];

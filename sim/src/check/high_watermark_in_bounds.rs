@@ -12,6 +12,7 @@ declare! {
     about "Log start ≤ high watermark ≤ log end, and a leader's high watermark never moves back in its epoch.";
     judged_by Check: HighWatermarkInBounds;
     leads_to [isr_members_agree candidates_have_all_committed];
+    relies_on OwnTopic;
     finds HighWatermarkMovesBack "the high watermark of {partition} on {node} moves back" ["replica" "wrong"];
     finds HighWatermarkBeforeLogStart "the high watermark of {partition} on {node} falls before the log start"
         ["replica" "wrong"];

@@ -7,6 +7,7 @@ declare! {
     about "Each accepted input arrives as `verify.arrives` requires, and none arrives that was refused or never sent.";
     judged_by Check: InputsArrive;
     leads_to [];
+    relies_on Nothing;
     finds NoInputArrives "no input arrives in {detail}";
     finds InputMissing "an input is missing in {detail}";
     finds IdAssignedTwice "two inputs have one id in {detail}";

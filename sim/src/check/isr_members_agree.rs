@@ -9,6 +9,7 @@ declare! {
     about "Records that a leader commits are present and equal on every running replica that it counted as in sync.";
     judged_by Check: IsrMembersAgree;
     leads_to [candidates_have_all_committed];
+    relies_on OwnTopic;
     finds IsrMemberLacksRecords "{node} commits records of {partition} that does not have"
         ["committed" "counted" "content"] as CommittedWithoutWaiting;
 }

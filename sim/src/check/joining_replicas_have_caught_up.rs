@@ -12,6 +12,7 @@ declare! {
     about "A leader proposes a follower for the ISR only if its log reaches the start of the leader's epoch (KAFKA-7128).";
     judged_by Check: JoiningReplicasHaveCaughtUp;
     leads_to [candidates_have_all_committed];
+    relies_on OwnTopic;
     finds ProposedLaggingReplica
         "{node} proposes a follower for the ISR of {partition} before it has caught up"
         as ProposedLaggingReplica;

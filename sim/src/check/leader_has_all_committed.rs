@@ -9,6 +9,7 @@ declare! {
     about "The newest leader of a partition has all committed records, unless the topic allows unclean elections or min.insync.replicas disks lost records.";
     judged_by Check: LeaderHasAllCommitted;
     leads_to [replicas_agree one_value_per_offset acked_records_are_readable end_offsets_never_decrease];
+    relies_on OwnTopic;
     finds LeaderHasOtherRecords "{node} leads {partition} with other records than the committed ones"
         ["leader" "committed" "agrees" "lossy"];
     finds LeaderLacksRecords "{node} leads {partition} with not all of the committed ones"

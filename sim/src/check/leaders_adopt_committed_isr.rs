@@ -13,6 +13,7 @@ declare! {
     about "A leader adopts an ISR only together with the partition epoch under which the controller has committed it (KIP-497).";
     judged_by Check: LeadersAdoptCommittedIsr::default();
     leads_to [maximal_isr_covers_isr isr_is_full];
+    relies_on OwnTopic;
     finds AdoptedOtherIsr "{node} adopts another ISR of {partition} than was committed" as AdoptedOtherIsr;
     finds KeptOldPartitionEpoch "{node} adopts an ISR of {partition} with an old partition epoch"
         as KeptOldPartitionEpoch;

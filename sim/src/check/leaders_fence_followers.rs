@@ -16,6 +16,7 @@ declare! {
     about "A leader sends records only to a broker that has followed in its leader epoch (KIP-320).";
     judged_by Check: LeadersFenceFollowers::default();
     leads_to [no_truncation_below_high_watermark isr_members_agree];
+    relies_on OwnTopic;
     finds ServedOtherEpoch "{node} sends records of {partition} to a follower of another leader epoch"
         as ServedOtherEpoch;
 }

@@ -16,6 +16,7 @@ declare! {
     about "A broker that has applied a newer leader epoch of a partition appends nothing more as leader of an older one, not even during its shutdown.";
     judged_by Inspect: LeadersStepDown;
     leads_to [];
+    relies_on OwnTopic;
     finds AppendsInOldEpoch "{node} appends to {partition} in epoch, which is over" ["it leads" "it applied"]
         as AppendedWhenDeposed;
 }

@@ -21,6 +21,7 @@ declare! {
     about "A client keeps its limits for requests in flight, their size, retries and polls. It sends nothing during a reconnect back-off or a throttle time. A broker keeps segment.bytes, segment.ms and the thresholds of the cleaner.";
     judged_by Inspect: LimitsAreKept;
     leads_to [];
+    relies_on Nothing;
     finds LimitNotKept "{node} does not keep {detail}";
 }
 

@@ -13,6 +13,7 @@ declare! {
     about "Records are appended at the log end only, by a leader without gaps, and a clean restart does not move the log end.";
     judged_by Check: LogOffsetsIncrease;
     leads_to [epoch_and_offset_name_one_record isr_members_agree no_duplicates files_match_logs];
+    relies_on OwnTopic;
     finds EmptyBatch "the log of {partition} on {node} is out of order: a batch has no records"
         ["log" "wrong"];
     finds AppendsBeforeLogEnd

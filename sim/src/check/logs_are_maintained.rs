@@ -32,6 +32,7 @@ declare! {
     about "Within the intervals of its settings, a broker writes its checkpoints, flushes its logs, deletes old segments, compacts dirty logs and forgets silent producers.";
     judged_by Inspect: LogsAreMaintained::default();
     leads_to [];
+    relies_on Nothing;
     finds ChoreUndone "{node} does not {detail} of {partition}";
 }
 

@@ -9,6 +9,7 @@ declare! {
     about "A leader moves its high watermark only to what all members of the controller's committed ISR have (KIP-497).";
     judged_by Check: MaximalIsrCoversIsr;
     leads_to [isr_members_agree candidates_have_all_committed];
+    relies_on OwnTopic;
     finds CommitsWithoutIsr "{node} moves the high watermark of {partition} without asking all of the ISR"
         ["moved" "in sync" "missing"] as CommittedWithoutWaiting;
 }

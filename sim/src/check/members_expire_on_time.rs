@@ -21,6 +21,7 @@ declare! {
     about "A coordinator removes a member of a consumer group that is silent for its session timeout, or that does not revoke partitions within its rebalance timeout. It removes none before its timeout.";
     judged_by Inspect: MembersExpireOnTime;
     leads_to [members_leave_for_a_reason];
+    relies_on Nothing;
     finds MemberExpiresEarly "{node} removes a member before {detail}";
     finds MemberOutlivesTimeout "{node} keeps a member beyond {detail}";
 }

@@ -29,6 +29,7 @@ declare! {
     about "A member sends its requests to the coordinator that it has found, in the generation that it has joined. It rejoins, or looks for another coordinator, only with a cause. As leader it assigns evenly. It reports the result of each commit, and leaves its group when it is closed.";
     judged_by Inspect: MembersFollowTheProtocol;
     leads_to [];
+    relies_on Nothing;
     finds MemberBreaksProtocol "{node} breaks the group protocol in {detail}";
 }
 

@@ -14,6 +14,7 @@ declare! {
     about "The metadata image at an offset is the same on every node, whether built from the log or from a snapshot.";
     judged_by Check: MetadataImagesAgree::default();
     leads_to [];
+    relies_on Log;
     finds MetadataImagesDiffer "{detail} and {node} disagree about the metadata up to" ["one" "another"];
 }
 

@@ -9,6 +9,7 @@ declare! {
     about "Any two copies of the metadata log have the same records below both their high watermarks.";
     judged_by Check: MetadataLogAgrees;
     leads_to [metadata_images_agree];
+    relies_on Log;
     finds MetadataLogDiffers "{node} holds other metadata than was committed" ["own" "committed" "below"];
 }
 

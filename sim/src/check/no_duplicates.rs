@@ -9,6 +9,7 @@ declare! {
     about "A record of an idempotent producer is never read at two offsets (KIP-98).";
     judged_by Check: NoDuplicates;
     leads_to [acked_offset_holds_the_record sends_keep_their_order];
+    relies_on OwnTopic;
     finds RecordReadTwice "{detail} is in {partition} twice" ["record" "offsets" "seen"];
 }
 

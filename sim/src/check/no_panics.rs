@@ -9,6 +9,7 @@ declare! {
     about "No node panics. A failed assertion in a node is a bug in Trial, or a planted one.";
     judged_by Check: NoPanics;
     leads_to [];
+    relies_on Nothing;
     finds RunPanicked "a node panicked: {detail}" ["panic" "where"];
     finds NodePanicked "{node} panicked: {detail}" ["message" "where"];
 }

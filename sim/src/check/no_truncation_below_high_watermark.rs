@@ -13,6 +13,7 @@ declare! {
     about "No replica truncates a committed record, nor a record below its own high watermark while elections are clean.";
     judged_by Check: NoTruncationBelowHighWatermark::default();
     leads_to [isr_members_agree committed_records_exist];
+    relies_on OwnTopic;
     finds TruncatesCommitted "{node} cuts committed records off {partition}"
         ["cut" "committed" "gone" "own mark"] as TruncatedCommitted;
     finds TruncatesBelowOwnHighWatermark "{node} cuts records below its own high watermark off {partition}"

@@ -8,6 +8,7 @@ declare! {
     about "No node is busy with a timer that stays due. On a real machine it would use a whole processor. The run ends there.";
     judged_by Inspect: NodesDoNotSpin;
     leads_to [];
+    relies_on Nothing;
     finds NodeSpins "{node} spins";
 }
 

@@ -13,6 +13,7 @@ declare! {
     about "A leader has at most one unanswered AlterPartition request for a partition.";
     judged_by Check: OneIsrProposalInFlight::default();
     leads_to [];
+    relies_on Nothing;
     finds TwoIsrProposals "{node} proposes another ISR of {partition} before the first is answered"
         ["first" "second"];
 }

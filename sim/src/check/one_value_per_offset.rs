@@ -9,6 +9,7 @@ declare! {
     about "All reads of an offset return the same record, for every reader and at any time.";
     judged_by Check: OneValuePerOffset;
     leads_to [];
+    relies_on OwnTopic;
     finds TwoRecordsRead "two records were read at {partition}" ["first" "then" "losses"];
 }
 

@@ -13,6 +13,7 @@ declare! {
     about "The quota of replication holds back only followers that the leader does not have in its ISR (KIP-73).";
     judged_by Inspect: OnlyLaggingReplicasAreThrottled;
     leads_to [];
+    relies_on Nothing;
     finds ConsumerThrottledAsReplica "{node} throttles a consumer like a replica" as ThrottledConsumer
         but "the quota is for followers";
     finds InSyncReplicaThrottled "{node} throttles a replica that is in sync" as ThrottledInSync

@@ -20,6 +20,7 @@ declare! {
     about "Without retention.bytes, retention deletes no record that is younger than retention.ms by the broker's clock.";
     judged_by Inspect: OnlyOldRecordsExpire::default();
     leads_to [];
+    relies_on Nothing;
     finds YoungRecordsExpire "{node} deletes records of {partition} before their retention is over"
         as ExpiredYoungRecords at [LogStartMoved] but "the newest record counts";
 }

@@ -22,6 +22,7 @@ declare! {
     judged_by Check: OnlyRetriesAreDuplicates::default();
     leads_to [acked_records_are_readable producers_fail_for_a_reason no_torn_transactions transactions_end_one_way
         no_duplicates clients_make_progress];
+    relies_on OwnTopic;
     finds AnsweredNewAsDuplicate "{node} answers a new batch of {partition} as a duplicate"
         as AnsweredNewAsDuplicate;
     finds ReusedSequence "{node} sends new records to {partition} under a used sequence" as ReusedSequence;

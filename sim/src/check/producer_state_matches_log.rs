@@ -18,6 +18,7 @@ declare! {
     about "In the committed log the sequence numbers of a producer epoch have no gaps and no repetitions (KIP-98).";
     judged_by Check: ProducerStateMatchesLog::default();
     leads_to [no_duplicates acked_records_are_readable producers_fail_for_a_reason];
+    relies_on OwnTopic;
     finds BatchOfOldProducerEpoch "producer sequence comes from an epoch that is over in {partition}"
         ["batch" "producer" "before it"];
     finds ProducerEpochBeginsInMiddle "producer sequence begins a new epoch in the middle in {partition}"

@@ -7,6 +7,7 @@ declare! {
     about "Every program starts, and stays within the simulation's limits of memory, output and CPU time.";
     judged_by Check: ProgramsCanRun;
     leads_to [];
+    relies_on Nothing;
     finds ProgramCannotRun "a program cannot run";
     finds ProgramNeverReady "the program {detail} never gets ready";
 }

@@ -13,6 +13,7 @@ declare! {
     about "No program ends with an error, prints a line that begins with `FAIL`, or breaks an assertion.";
     judged_by Check: ProgramsDoNotFail::default();
     leads_to [];
+    relies_on Nothing;
     finds ProgramEndsWithError "{node} ends with the status {detail}";
     finds ProgramPrintsFailure "{node} prints the failure {detail}";
     finds ProgramBreaksAssertion "{node} breaks the assertion {detail}";

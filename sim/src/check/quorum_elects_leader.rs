@@ -9,6 +9,7 @@ declare! {
     about "While a majority of the voters is running, they elect a leader that a majority follows.";
     judged_by Check: QuorumElectsLeader;
     leads_to [];
+    relies_on Nothing;
     finds NoQuorumLeader "no voter leads with a majority" ["voters" "since"];
 }
 

@@ -9,6 +9,7 @@ declare! {
     about "A member's high watermark never goes back. A leader commits nothing before it commits a record of its own epoch, and never less than former leaders.";
     judged_by Check: QuorumHighWatermarkIsMonotone;
     leads_to [metadata_log_agrees metadata_images_agree];
+    relies_on Log;
     finds QuorumHighWatermarkGoesBack "the quorum's high watermark on {node} is wrong: goes back from to"
         ["moved" "wrong" "committed"];
     finds QuorumHighWatermarkBeyondLogEnd

@@ -14,6 +14,7 @@ declare! {
     judged_by Check: QuorumLeaderHasAllCommitted::default();
     leads_to [quorum_high_watermark_is_monotone metadata_log_agrees metadata_images_agree
         controller_state_is_valid committed_records_exist partitions_have_leaders producer_ids_are_unique];
+    relies_on Nothing;
     finds QuorumLeaderLacksRecords "{node} leads the quorum without all committed metadata"
         ["elected" "committed" "agrees"];
     finds MetadataForgotten "the controllers forget committed metadata with a lost disk";

@@ -13,6 +13,7 @@ declare! {
     about "A quorum leader steps down when no majority has fetched from it for the check-quorum time. The only voter never does.";
     judged_by Check: QuorumLeaderHasMajority::default();
     leads_to [];
+    relies_on Nothing;
     finds QuorumLeaderAlone "{node} leads the quorum although no majority follows it"
         ["leader" "alone" "voters"] as Noticed at [QuorumLeaderElected]
         but "it must resign without a majority";

@@ -12,6 +12,7 @@ declare! {
     about "Only voters become candidates, only candidates with a majority of votes become leader, no member goes back to an older epoch, and a restarted leader knows that it has led.";
     judged_by Check: QuorumRolesAreValid::default();
     leads_to [requests_time_out single_controller_per_epoch committed_metadata_is_durable quorum_leader_has_majority];
+    relies_on Nothing;
     finds LeaderForgetsItsEpoch "{node} has forgotten that it led its epoch";
     finds ObserverStands "{node} plays a part in the quorum that it may not: an observer becomes {detail}"
         ["before" "event" "wrong"] as CampaignedAsObserver but "it is no voter";

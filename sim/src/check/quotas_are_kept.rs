@@ -19,6 +19,7 @@ declare! {
     about "A broker throttles a client only if it is above a quota that was set. A client that is above one by more than a window is throttled, and the broker serves nothing on its connection meanwhile.";
     judged_by Check: QuotasAreKept::default();
     leads_to [];
+    relies_on Cluster;
     finds ThrottledBelowQuota "{node} throttles a client more than its quota asks for";
     finds NotThrottledAboveQuota "{node} does not hold a client to its quota";
     finds ServedWhileThrottled "{node} serves a connection that it has throttled";

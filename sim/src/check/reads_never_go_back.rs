@@ -10,6 +10,7 @@ declare! {
     about "A consumer reads a partition in ascending order, each offset once, unless its position was moved.";
     judged_by Check: ReadsNeverGoBack::default();
     leads_to [];
+    relies_on OwnTopic;
     finds ConsumerGoesBack "{node} goes back in {partition}" ["position" "read"];
 }
 

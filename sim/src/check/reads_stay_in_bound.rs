@@ -9,6 +9,7 @@ declare! {
     about "A fetch returns no records beyond its upper bound, and for a consumer that bound is never above the high watermark.";
     judged_by Check: ReadsStayInBound;
     leads_to [];
+    relies_on OwnTopic;
     finds ServesBeyondBound "{node} serves {partition} beyond what {detail} may read"
         ["read" "bound" "committed"] as ServedUncommitted;
 }

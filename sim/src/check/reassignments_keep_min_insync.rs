@@ -9,6 +9,7 @@ declare! {
     about "The end of a reassignment never takes the ISR below min.insync.replicas, unless it was that small before or fewer replicas are wanted.";
     judged_by Check: ReassignmentsKeepMinInsync;
     leads_to [];
+    relies_on OwnTopic;
     finds MoveShrinksIsr "a reassignment takes the ISR of {partition} below min.insync.replicas"
         as EndedMoveEarly at [ReplicasMoved] but "replicas that stay are not in sync";
 }

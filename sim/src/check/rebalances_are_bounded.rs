@@ -17,6 +17,7 @@ declare! {
     about "Once all members of a classic group have joined, the coordinator waits for SyncGroup requests no longer than the group's rebalance timeout, whatever the session timeout is (KAFKA-12890).";
     judged_by Inspect: RebalancesAreBounded::default();
     leads_to [];
+    relies_on Nothing;
     finds RebalanceTooLong "{node} waited too long for a member of {group}" ["waited" "allowed"]
         as WaitedTooLong;
 }

@@ -21,6 +21,7 @@ declare! {
     about "A search by time finds the first record that is not older (KIP-79). A batch states the greatest timestamp of its records, by which brokers search and retain.";
     judged_by Inspect: RecordsAreFoundByTime::default();
     leads_to [];
+    relies_on Nothing;
     finds WrongRecordByTime "{node} finds the wrong record of {partition} by time";
     finds WrongTimeOfBatch "a batch of {partition} on {node} states the wrong time";
 }

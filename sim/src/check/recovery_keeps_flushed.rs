@@ -21,6 +21,7 @@ declare! {
     about "After a restart a log is a prefix of the log before, ends with a whole batch, and has all flushed records, or all written records if only the process crashed. Only a controlled shutdown spares it the recovery.";
     judged_by Check: RecoveryKeepsFlushed::default();
     leads_to [candidates_have_all_committed];
+    relies_on OwnTopic;
     finds TrustedUncleanLog "{node} trusts its log of {partition} after an unclean end" as TrustedUncleanLog
         but "it had not shut down";
     finds FlushedRecordsGone "{node} comes back with another log of {partition}: it ends at, but was flushed"

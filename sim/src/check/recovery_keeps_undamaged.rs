@@ -20,6 +20,7 @@ declare! {
     about "After a restart with a damaged file, a log lacks only the damaged batches, and what a missing byte hides of their segment. After a crash it also lacks what follows them, if that is not below the recovery point.";
     judged_by Inspect: RecoveryKeepsUndamaged::default();
     leads_to [log_offsets_increase unclean_replica_is_excluded candidates_have_all_committed];
+    relies_on Nothing;
     finds UndamagedRecordsGone "{node} removes undamaged records of {partition} after a restart";
 }
 

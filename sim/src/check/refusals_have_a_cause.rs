@@ -21,6 +21,7 @@ declare! {
     about "A controller rejects an operator only for a reason that its metadata shows. A coordinator rejects the deletion of an offset exactly if its stable group reads the topic. No server calls a request of Trial's own servers, members or producers invalid.";
     judged_by Inspect: RefusalsHaveACause::default();
     leads_to [];
+    relies_on Nothing;
     finds RefusalWithoutCause "{node} answers {detail} without a cause";
     finds OffsetDeletionMisjudged "{node} misjudges whether an offset may be deleted";
 }

@@ -19,6 +19,7 @@ declare! {
     about "A producer that was rejected for lack of an ACL has records acknowledged again once the ACLs allow it, without a restart.";
     judged_by Check: RefusedClientsRecover::default();
     leads_to [clients_recover clients_make_progress];
+    relies_on Cluster;
     finds ProducerStaysRefused "{node} has the right by now, and its records still fail" as StayedRefused;
 }
 

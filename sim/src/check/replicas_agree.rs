@@ -9,6 +9,7 @@ declare! {
     about "Any two replicas have the same records below both their high watermarks.";
     judged_by Check: ReplicasAgree;
     leads_to [one_value_per_offset acked_records_are_readable];
+    relies_on OwnTopic;
     finds ReplicaHasOtherRecord "{node} holds another record of {partition} than was committed"
         ["own" "committed" "below"];
 }

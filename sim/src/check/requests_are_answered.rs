@@ -36,6 +36,7 @@ declare! {
     about "A server responds to a request once it has nothing left to wait for: the replicas have its records, its group has got on, or its timeout is over.";
     judged_by Inspect: RequestsAreAnswered::default();
     leads_to [];
+    relies_on Nothing;
     finds RequestUnanswered "{node} does not answer {detail}";
 }
 

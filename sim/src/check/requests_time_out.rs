@@ -19,6 +19,7 @@ declare! {
     about "A node closes a connection on which a request has timed out. It closes none that it still needs before that.";
     judged_by Inspect: RequestsTimeOut;
     leads_to [];
+    relies_on Nothing;
     finds RequestOutlivesTimeout "{node} waits longer than {detail}";
     finds ConnectionClosedEarly "{node} closes a connection before {detail}";
 }

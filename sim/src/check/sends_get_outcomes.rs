@@ -17,6 +17,7 @@ declare! {
     about "A producer takes or fails the records of its application in their order, within max.block.ms. A retriable error is not fatal for it. It leaves a commit in doubt only if the application has asked for one.";
     judged_by Inspect: SendsGetOutcomes;
     leads_to [];
+    relies_on Nothing;
     finds ProducerMisleads "{node} misleads its application about {detail}";
 }
 

@@ -15,6 +15,7 @@ declare! {
     about "Until it restarts, the records of a producer are in a partition in the order in which it sent them, if it is idempotent or has a single request in flight.";
     judged_by Check: SendsKeepTheirOrder;
     leads_to [];
+    relies_on OwnTopic;
     finds SentInOtherOrder "{node} sent two records of {partition} in the other order" ["earlier" "later"];
 }
 

@@ -11,6 +11,7 @@ declare! {
     about "The authorizer of an idle server has exactly the ACLs of the metadata that the server has applied. So all servers come to the same decisions.";
     judged_by Inspect: ServersAgreeOnAcls;
     leads_to [decisions_follow_acls];
+    relies_on Nothing;
     finds AuthorizerDiffers "the authorizer of {node} has other ACLs than its metadata" as MissedAclChange;
 }
 

@@ -27,6 +27,7 @@ declare! {
     about "Within the limits of its settings, a server removes lagging followers from the ISR, takes snapshots of the metadata, and removes the files of deleted segments. A broker sends its heartbeats by their interval, and one at once for a controlled shutdown. A ZooKeeper server without a leader disconnects its clients, and asks for votes.";
     judged_by Inspect: ServersDoTheirDuties;
     leads_to [];
+    relies_on Nothing;
     finds DutyUndone "{node} does not {detail}";
 }
 

@@ -15,6 +15,7 @@ declare! {
     about "A session of SASL ends with its token, or after connections.max.reauth.ms. A server reads no request of it after that (KIP-368).";
     judged_by Check: SessionsEnd::default();
     leads_to [];
+    relies_on Nothing;
     finds SessionOutlivesItsEnd "{node} serves a session after its end" as KeptEndedSession;
 }
 

@@ -15,6 +15,7 @@ declare! {
     about "A quorum epoch has at most one leader, and no voter votes twice in an epoch.";
     judged_by Check: SingleControllerPerEpoch::default();
     leads_to [epoch_and_offset_name_one_record committed_metadata_is_durable controller_state_is_valid];
+    relies_on Nothing;
     finds TwoQuorumLeaders "quorum epoch has two leaders" ["epoch" "one" "another" "voted twice"];
     finds VotesTwice "{node} votes twice in quorum epoch" ["epoch" "one" "another" "voted twice"]
         as VotedTwice but "it had voted for another candidate";

@@ -13,6 +13,7 @@ declare! {
     about "At most one broker leads a partition in an epoch: the one that the controller elected for it.";
     judged_by Check: SingleLeaderPerEpoch::default();
     leads_to [];
+    relies_on OwnTopic;
     finds LeadsForeignEpoch "{node} leads {partition} in epoch, which is not its own"
         ["epoch" "one" "another" "elected"];
 }

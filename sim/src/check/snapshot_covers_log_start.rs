@@ -25,6 +25,7 @@ declare! {
     about "A node whose metadata log does not start at 0 has a readable snapshot that reaches at least to the log start.";
     judged_by Check: SnapshotCoversLogStart::default();
     leads_to [];
+    relies_on Nothing;
     finds SnapshotUnreadable "the metadata snapshot of {node} to cannot be read" ["snapshot" "file"];
     finds SnapshotMissing "the metadata log of {node} begins at and no snapshot reaches there"
         ["log start" "snapshot"];

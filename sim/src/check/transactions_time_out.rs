@@ -26,6 +26,7 @@ declare! {
     about "A coordinator that can write aborts a transaction once transaction.timeout.ms is over, and forgets an id that is unused for transactional.id.expiration.ms, each within the interval of its search (KIP-98).";
     judged_by Inspect: TransactionsTimeOut::default();
     leads_to [];
+    relies_on Nothing;
     finds TimeoutIgnored "{node} does not {detail} a transactional id";
 }
 

@@ -13,6 +13,7 @@ declare! {
     about "With ELR, a replica that lost committed records in a restart is in neither ISR nor ELR and does not lead until it has caught up (KIP-966).";
     judged_by Check: UncleanReplicaIsExcluded;
     leads_to [candidates_have_all_committed];
+    relies_on Cluster;
     finds LossyReplicaUnfenced "{node} is let in again for {partition} although it lost records in a restart"
         ["replica" "committed"];
     finds LossyReplicaElected "{node} is elected for {partition} although it lost records in a restart"

@@ -17,6 +17,7 @@ declare! {
     about "A handshake fails only if a certificate, a truststore, a password or a token that its nodes had meanwhile was not valid. So no rotation, renewal or restart in the right order gives an error.";
     judged_by Check: ValidCredentialsAreAccepted::default();
     leads_to [brokers_are_unfenced metadata_converges partitions_have_leaders isr_is_full];
+    relies_on Cluster;
     finds ValidCredentialsRefused "{node} fails to authenticate with valid credentials" as UsedOldCredentials;
 }
 

@@ -14,6 +14,7 @@ declare! {
     about "The command `verify` ends with exit code 0, and prints no line that begins with `FAIL`.";
     judged_by Check: VerifyPasses::default();
     leads_to [];
+    relies_on Nothing;
     finds VerifyFails "verify fails: {detail}";
     finds VerifyNeverEnds "verify does not end";
 }

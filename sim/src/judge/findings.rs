@@ -69,6 +69,7 @@ impl fmt::Debug for Finding {
 }
 
 /// Declares a check: `INFO`, the `Check` or `Inspect` that judges, the checks that can fail because it does, and its findings.
+/// [`relies_on`](super::scene::ReliesOn) limits which lost metadata excuses it.
 ///
 /// A finding has a name, a pattern and labels. `as` names the wrong decision that it shows, `at` the kinds of event of which
 /// the last one is that decision, and `but` the rule that it breaks. Without `at`, the decision is the event that the check
@@ -81,6 +82,7 @@ macro_rules! declare {
         about $about:literal;
         $(judged_by $watch:ident: $judge:expr;)?
         leads_to [$($effect:ident)*];
+        $(relies_on $metadata:ident;)?
         $(finds $finding:ident $pattern:literal $([$($label:literal)*])?
             $(as $mistake:ident $(at [$($event:ident)*])? $(but $rule:literal)?)? $(formerly $($former:literal)*)?;)*
     ) => {
@@ -90,6 +92,7 @@ macro_rules! declare {
         pub(crate) const DECLARED: $crate::judge::scene::Declared = $crate::judge::scene::Declared {
             info: INFO,
             leads_to: &[$(super::$effect::INFO.name),*],
+            relies_on: declare!(@some $($crate::judge::scene::ReliesOn::$metadata)?),
             findings: &[$($crate::check::Finding::$finding),*],
         };
 

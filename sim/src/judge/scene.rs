@@ -92,6 +92,21 @@ pub(crate) struct Declared {
     /// The checks that can fail as a direct consequence.
     pub(crate) leads_to: &'static [&'static str],
     pub(crate) findings: &'static [Finding],
+    /// `None` if it may rely on any topic.
+    pub(crate) relies_on: Option<ReliesOn>,
+}
+
+/// The committed metadata on which a check relies. The excuse `early_commits` covers it only after a loss of that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReliesOn {
+    /// It judges programs, elections of the quorum, or a node by what it knows itself.
+    Nothing,
+    /// The topic that its violation names.
+    OwnTopic,
+    /// Any topic, and registrations, ACLs, passwords or quotas. Liveness checks do so by default.
+    Cluster,
+    /// Every record, also a no-op record.
+    Log,
 }
 
 /// What a check listens to.

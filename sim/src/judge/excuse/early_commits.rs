@@ -8,7 +8,7 @@ use trial_model::{
 use super::{Excuse, OnKafka};
 use crate::judge::{
     found::Violation,
-    scene::Kind,
+    scene::{Kind, ReliesOn},
     state::{Cluster, Lookup},
 };
 
@@ -21,35 +21,6 @@ pub(crate) const EXCUSE: Excuse = Excuse {
     ticket: "",
     on_kafka: OnKafka::Seen("kafka/only-controller-forgets-a-topic"),
 };
-
-/// The checks that any lost record can break, also a no-op record.
-const OF_THE_LOG: &str = "metadata_images_agree metadata_log_agrees quorum_high_watermark_is_monotone";
-
-/// Those that rely on registrations, ACLs, passwords or quotas. The liveness checks do, too.
-const OF_THE_CLUSTER: &str = "brokers_support_the_features controller_state_is_valid decisions_follow_acls \
-    epochs_increase failed_directory_takes_only_its_replicas quotas_are_kept refused_clients_recover \
-    unclean_replica_is_excluded valid_credentials_are_accepted";
-
-/// Those that rely only on the topic that they name. The checks that no list has may rely on any topic.
-const OF_ONE_TOPIC: &str = "acked_offset_holds_the_record acks_all_needs_min_insync candidates_have_all_committed \
-    committed_records_exist compaction_keeps_newest consumers_notice_truncation deleted_records_stay_deleted \
-    epoch_and_offset_name_one_record epoch_cache_matches_log follower_high_watermark_is_shared high_watermark_in_bounds \
-    isr_members_agree joining_replicas_have_caught_up leader_has_all_committed leaders_adopt_committed_isr \
-    leaders_fence_followers leaders_step_down log_offsets_increase maximal_isr_covers_isr no_duplicates \
-    no_truncation_below_high_watermark one_value_per_offset only_retries_are_duplicates producer_state_matches_log \
-    reads_never_go_back reads_stay_in_bound reassignments_keep_min_insync recovery_keeps_flushed replicas_agree \
-    sends_keep_their_order single_leader_per_epoch";
-
-/// Those that judge programs, elections of the quorum, or a node by what it knows itself.
-const UNAFFECTED: &str = "acknowledgements_get_outcomes batches_leave_on_time broken_transactions_abort \
-    clients_keep_their_pace committed_metadata_is_durable controller_is_active controllers_replay_first \
-    dynamic_settings_apply events_match_messages fetches_are_served files_match_logs inputs_arrive limits_are_kept \
-    logs_are_maintained members_expire_on_time members_follow_the_protocol no_panics nodes_do_not_spin \
-    one_isr_proposal_in_flight only_lagging_replicas_are_throttled only_old_records_expire programs_can_run \
-    programs_do_not_fail quorum_elects_leader quorum_leader_has_all_committed quorum_leader_has_majority \
-    quorum_roles_are_valid rebalances_are_bounded records_are_found_by_time recovery_keeps_undamaged refusals_have_a_cause \
-    requests_are_answered requests_time_out sends_get_outcomes servers_agree_on_acls servers_do_their_duties sessions_end \
-    single_controller_per_epoch snapshot_covers_log_start transactions_time_out verify_passes";
 
 /// What a metadata record changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -93,19 +64,17 @@ impl MetadataScope {
 
     /// Whether the loss of such a record can cause the violation.
     pub(in crate::judge) fn explains(self, violation: &Violation) -> bool {
-        let is_in = |checks: &str| checks.split(' ').any(|it| it == violation.check);
-        let is_liveness = || crate::check::info(violation.check).is_some_and(|it| it.kind == Kind::Liveness);
-        match self {
-            _ if is_in(UNAFFECTED) => false,
-            Self::Log => {
-                is_in(OF_THE_LOG)
-                    || is_in(OF_ONE_TOPIC) && violation.partition.is_some_and(|it| it.is_metadata())
+        let check = crate::check::CHECKS.iter().find(|it| it.info.name == violation.check);
+        match (self, check.and_then(|it| it.relies_on)) {
+            (_, Some(ReliesOn::Nothing)) => false,
+            (Self::Log, Some(ReliesOn::OwnTopic)) => violation.partition.is_some_and(|it| it.is_metadata()),
+            (Self::Log, relies_on) => relies_on == Some(ReliesOn::Log),
+            (Self::Cluster, Some(ReliesOn::Cluster)) => true,
+            (Self::Cluster, _) => check.is_some_and(|it| it.info.kind == Kind::Liveness),
+            (Self::Topic(topic), Some(ReliesOn::OwnTopic)) => {
+                violation.partition.is_none_or(|it| it.topic == topic)
             }
-            Self::Cluster => is_in(OF_THE_CLUSTER) || is_liveness(),
-            Self::Topic(topic) => {
-                !is_in(OF_ONE_TOPIC) || violation.partition.is_none_or(|it| it.topic == topic)
-            }
-            Self::AllTopics => true,
+            (Self::Topic(_) | Self::AllTopics, _) => true,
         }
     }
 }
@@ -162,18 +131,11 @@ impl Cluster {
 
 #[cfg(test)]
 mod tests {
-    use super::{MetadataScope::*, OF_ONE_TOPIC, OF_THE_CLUSTER, OF_THE_LOG, UNAFFECTED, Violation};
+    use super::{MetadataScope::*, Violation};
     use crate::judge::{
         findings::Finding,
         testing::{G, P},
     };
-
-    #[test]
-    fn the_lists_name_checks() {
-        for name in [OF_THE_LOG, OF_THE_CLUSTER, OF_ONE_TOPIC, UNAFFECTED].join(" ").split(' ') {
-            assert!(crate::check::info(name).is_some(), "there is no check `{name}`");
-        }
-    }
 
     #[test]
     fn a_lost_record_explains_only_what_relies_on_it() {
