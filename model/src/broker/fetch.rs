@@ -342,7 +342,9 @@ impl Broker {
                     // The log knew the aborted transactions when the read began. Since then it may have deleted them with
                     // their records.
                     let end = batches.last().map_or(Offset::ZERO, Batch::end_offset);
+                    let log = self.replicas.get(slot).map(|it| &it.partition.log);
                     answer.transactions.take_if(|told| {
+                        let end = log.map_or(end, |it| it.finds_aborts_before(end));
                         told.aborted.retain(|it| it.first_offset < end);
                         told.aborted.is_empty() && told.last_stable_offset.is_none()
                     });
@@ -640,7 +642,9 @@ fn fetched_transactions(
     let stable = partition.log.last_stable_offset(high_watermark);
     let last_stable_offset = (stable != high_watermark).then_some(stable);
     let aborted = match isolation {
-        IsolationLevel::ReadCommitted if from < to => partition.log.aborted_between(from, to),
+        IsolationLevel::ReadCommitted if from < to => {
+            partition.log.aborted_between(from, partition.log.finds_aborts_before(to))
+        }
         _ => Vec::new(),
     };
     let any = last_stable_offset.is_some() || !aborted.is_empty();

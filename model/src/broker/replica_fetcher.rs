@@ -28,6 +28,7 @@ use crate::{
             FoundOffset, ListOffsetsRequest, ListOffsetsResponse, OffsetSpec, PartitionListOffsets,
         },
     },
+    record::batch::Batch,
     time::{ClockJump, Deadlines, Instant, Now},
     units::{CorrelationId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
@@ -498,6 +499,9 @@ impl Broker {
         }
         let mut failed = None;
         let brought = !fetched.batches.is_empty();
+        let is_copied =
+            |it: &&Batch| !self.past.is_lasting && it.is_transactional() && it.end_offset() > held.log.end();
+        let transactional = Vec::from_iter(fetched.batches.iter().filter(is_copied).cloned());
         for batch in fetched.batches.drain(..) {
             if batch.end_offset() <= held.log.end() {
                 continue;
@@ -507,6 +511,7 @@ impl Broker {
                 break;
             }
         }
+        held.log.overstate_stable_offsets(&transactional);
         // The leader's log starts inside a batch, and this log ends there. Kafka gives the partition up until the next leader epoch.
         if failed == Some(ErrorCode::OffsetOutOfRange)
             && fetched.log_start == held.log.end()

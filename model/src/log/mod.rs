@@ -45,6 +45,7 @@ mod compaction;
 mod storing;
 mod underway;
 mod damage;
+mod hidden_aborts;
 pub mod recovery;
 pub mod checkpoints;
 

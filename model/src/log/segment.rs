@@ -162,6 +162,12 @@ impl Segment {
         at.checked_sub(1).map_or(0, |at| self.index[at].1)
     }
 
+    /// The first offset from `offset` on that has an index entry, or else the end.
+    pub(super) fn indexed_from(&self, offset: Offset) -> Offset {
+        let absolute = |entry: &(u32, u32)| self.base + RecordCount(u64::from(entry.0));
+        self.index.get(self.index.partition_point(|it| absolute(it) < offset)).map_or(self.end, absolute)
+    }
+
     /// The position of the batch that begins at `offset`, or the size of the file if the segment ends there.
     /// `None` if the index has no entry for `offset`, or if offsets may be missing before that batch.
     pub fn position_of(&self, offset: Offset) -> Option<u32> {

@@ -1,13 +1,13 @@
 //! Does a consumer read records of aborted transactions? (`BB-G1a`)
 
 use trial_model::{
-    event::{Event, EventKind},
+    event::{Event, EventKind, EventNames},
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::{state::Lookup, transactions::TransactionOutcome};
+use crate::judge::{excuse::HIDDEN_ABORTS, state::Lookup, transactions::TransactionOutcome};
 
 declare! {
     safety(no_aborted_reads, "BB-G1a");
@@ -64,7 +64,23 @@ impl Check for NoAbortedReads {
         let mut reads: Vec<Read> = std::mem::take(&mut self.reads).into_values().collect();
         reads.sort_by_key(|read| (read.at, read.record));
         reads.into_iter().for_each(|read| judge(scene, read, found));
+        for (nth, (at, node, partition, offset)) in scene.hidden_abort_reads().into_iter().enumerate() {
+            let tell = |n: &dyn EventNames| {
+                violation(n, node, partition, offset).line(Label::Read, format!("{at}s  @{offset}"))
+            };
+            if nth == 0 {
+                found.note_for_programs(at, tell);
+            }
+            let excuse = scene.excuse(|it| it.grants(&HIDDEN_ABORTS, !it.setup.demands(INFO.name)));
+            found.report_unless(excuse, INFO.name, tell);
+        }
     }
+}
+
+fn violation(n: &dyn EventNames, node: NodeId, partition: TopicPartition, offset: Offset) -> Violation {
+    let headline =
+        format!("{} reads a record of {} whose transaction was aborted", Name(n, node), Name(n, partition));
+    Violation::new(Finding::ReadsAbortedRecord, headline).in_partition(partition).by(node).of_record(offset)
 }
 
 /// Reports the read if its transaction was aborted.
@@ -80,28 +96,18 @@ fn judge(scene: Scene<'_>, read: Read, found: &mut Found) {
     });
     found.report_unless(excuse, INFO.name, |n| {
         let value = scene.history.show(sent.value);
-        Violation::new(
-            Finding::ReadsAbortedRecord,
-            format!(
-                "{} reads a record of {} whose transaction was aborted",
-                Name(n, read.node),
-                Name(n, read.partition)
-            ),
-        )
-        .in_partition(read.partition)
-        .by(read.node)
-        .of_record(read.offset)
-        .line(Label::Read, format!("{}s  @{} = {value}", read.at, read.offset))
-        .line(
-            Label::Transaction,
-            format!(
-                "number {} of {}, begun {}s, aborted {}s",
-                transaction.nth,
-                Name(n, transaction.node),
-                transaction.began,
-                transaction.told
-            ),
-        )
+        violation(n, read.node, read.partition, read.offset)
+            .line(Label::Read, format!("{}s  @{} = {value}", read.at, read.offset))
+            .line(
+                Label::Transaction,
+                format!(
+                    "number {} of {}, begun {}s, aborted {}s",
+                    transaction.nth,
+                    Name(n, transaction.node),
+                    transaction.began,
+                    transaction.told
+                ),
+            )
     });
 }
 

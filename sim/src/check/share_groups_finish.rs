@@ -100,7 +100,8 @@ fn first_left(scene: Scene<'_>, group: &GroupId, known: &Partition, end: Offset)
     let from = begins.max(known.committed_log.cleaned.0);
     let mut delivered = log.records.range(from.min(end.0)..end.0);
     let open = delivered.find(|(offset, it)| {
-        it.ended.is_none() || !it.is_settled && leader.is_some_and(|it| it.open.contains_key(offset))
+        (it.ended.is_none() || !it.is_settled && leader.is_some_and(|it| it.open.contains_key(offset)))
+            && !scene.hides_abort_from(INFO.name, group, known.id, Offset(**offset))
     });
     let unread = |from: u64, end| known.transactions.next_readable(Offset(from.max(log.end)), end, true);
     // The cleaner may have removed all that is overdue. A group that goes on has then got later records.

@@ -56,8 +56,10 @@ impl Check for ShareGroupsSkipNothing {
         let there = log.began.max(replica.start.max(replica.cleaned).max(gone).0);
         let (goes_on, unfinished) = match *event {
             Event::SharePartitionLoaded { start, is_reset: false, .. } => {
-                let mut before = log.records.range(there.min(start.0)..start.0);
-                (start, before.find(|(_, it)| it.ended.is_none()).map(|(offset, _)| Offset(*offset)))
+                let before = log.records.range(there.min(start.0)..start.0);
+                let mut unfinished =
+                    before.filter(|(_, it)| it.ended.is_none()).map(|(offset, _)| Offset(*offset));
+                (start, unfinished.find(|it| !scene.hides_abort_from(INFO.name, group, partition, *it)))
             }
             Event::ShareAcquired { records, .. } => (records.first, None),
             _ => return,

@@ -70,6 +70,13 @@ fn judge(
     let excuse = scene.excuse(|scene| {
         !demanded && counted.count < records && old_ends.excuses(scene, partition)
             || scene.excuses_count_of(INFO.name, group, (partition, first), places)
+            || counts.iter().filter(|(_, it)| !history.counts(it)).any(|(input, result)| {
+                // An attempt of unknown outcome has counted an aborted record, which the next attempt skips.
+                let may_lack =
+                    counted.count < records && input.offset < counted.offset && history.may_count(result);
+                may_lack && scene.hides_abort_at(INFO.name, Some(input.node), partition, input.offset)
+                    || scene.restores_aborted(INFO.name, result, sent)
+            })
     });
     found.report_unless(excuse, INFO.name, |n| {
         let (count, offset, key) = (counted.count, counted.offset, String::from_utf8_lossy(key));

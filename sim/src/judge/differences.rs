@@ -96,12 +96,6 @@ pub const DIFFERENCES: &[Difference] = &[
         shows: |_, scene| scene.history.uncommitted_decisions.has_waited_in_vain(),
     },
     Difference {
-        name: "hidden_aborts",
-        case: "a consumer fetches aborted transactions that a follower copied together",
-        kafka: "Kafka may return their records as committed",
-        shows: |_, scene| scene.history.hidden_aborts.has_served_any(),
-    },
-    Difference {
         name: "fencing_order",
         case: "a partition's last in-sync brokers expire together",
         kafka: "Kafka may fence them in another order, and then elect another leader",

@@ -456,6 +456,20 @@ impl Found {
         }
     }
 
+    /// Adds to the failures of programs from `since` on that Kafka had broken a promise. Whether that is their cause is unknown.
+    pub(crate) fn note_for_programs(
+        &mut self,
+        since: Instant,
+        tell: impl FnOnce(&dyn EventNames) -> Violation,
+    ) {
+        let text = format!("broke a promise before, at {since}s: {}", self.told(tell).headline);
+        for it in &mut self.violations {
+            if since <= it.at && crate::check::info(it.check).is_some_and(|it| it.of_programs) {
+                it.lines.insert(0, (Label::Kafka.text(), text.clone()));
+            }
+        }
+    }
+
     /// Whether [`Found::report_distinct`] would keep another failure.
     pub(crate) fn has_room_for(&self, check: &str) -> bool {
         self.violations.iter().filter(|it| it.check == check).count() < MOST_DISTINCT

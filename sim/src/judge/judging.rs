@@ -206,12 +206,12 @@ impl Judge {
             self.found.forgotten.extend(lost);
         }
         self.cluster.apply(at, node, event);
+        self.history.hidden_aborts.hear(&self.setup, at, node, event);
         if self.setup.has_zookeeper() {
             self.cluster.note_trusted(node, event);
             self.history.late_metadata.hear(at, node, event);
         } else {
             self.history.skipped_markers.hear(&self.cluster, node, event);
-            self.history.hidden_aborts.hear(&self.setup, at, node, event);
             self.history.touched.hear(&self.cluster, at, node, event);
         }
         if is_clients(event) {

@@ -345,6 +345,8 @@ pub struct JudgeSetup {
     pub quota_windows: Vec<(NodeId, QuotaWindows)>,
     /// The listeners, if the cluster has security.
     pub security: Option<Box<trial_model::security::AuthSetup>>,
+    /// Whether `group.share.isolation.level` is `read_committed`.
+    pub shares_read_committed: bool,
     /// The id of each `clock_jump`, and how many nanoseconds it adds.
     pub clock_jumps: Vec<(String, i64)>,
     /// The same for `clock_offset`, whose end takes them back.

@@ -107,6 +107,7 @@ fn setup(check: &'static str) -> JudgeSetup {
     JudgeSetup {
         quota_windows: Vec::new(),
         security: None,
+        shares_read_committed: false,
         clock_jumps: Vec::new(),
         clock_offsets: Vec::new(),
         controllers: (1..=3).map(c).collect(),

@@ -48,7 +48,13 @@ pub(crate) enum WireFact {
     /// It commits the offsets of a group in a transaction.
     CommitsInTransaction(GroupId),
     /// A fetch has returned these offsets. An empty range is a new position.
-    Fetched { partition: TopicPartition, offsets: Range<Offset>, read_committed: bool, is_first: bool },
+    Fetched {
+        partition: TopicPartition,
+        offsets: Range<Offset>,
+        read_committed: bool,
+        last_aborted: Option<Offset>,
+        is_first: bool,
+    },
     /// `verify` starts. Readers need not have the records that were sent after `due_until`. The failure of a
     /// `provisional` run does not count: it runs again.
     Verifies { due_until: Instant, provisional: bool },
@@ -77,6 +83,8 @@ pub(crate) struct WireFetch {
     pub(crate) at: Instant,
     pub(crate) offsets: Range<Offset>,
     pub(crate) read_committed: bool,
+    /// The first offset of the last transaction that the response names as aborted.
+    pub(crate) last_aborted: Option<Offset>,
     /// Whether it is the first of its process in this partition.
     pub(crate) is_first: bool,
 }
@@ -223,11 +231,12 @@ impl Wire {
                 topics.into_iter().for_each(|it| add(&mut traffic.share_subscriptions, (group.clone(), it)));
             }
             WireFact::CommitsInTransaction(group) => add(&mut traffic.transactional_groups, group),
-            WireFact::Fetched { partition, offsets, read_committed, is_first } => {
+            WireFact::Fetched { partition, offsets, read_committed, last_aborted, is_first } => {
                 traffic.fetches.entry(partition).or_default().push(WireFetch {
                     at,
                     offsets,
                     read_committed,
+                    last_aborted,
                     is_first,
                 });
             }

@@ -86,6 +86,9 @@ pub(super) fn judge_setup(
         required: scenario.require.clone(),
         writes_back: topology.disk.writeback.is_some(),
         quota_windows: quota_windows(topology),
+        shares_read_committed: broker_config(&scenario.topology, NodeId::broker(1))
+            .group_share_isolation_level
+            == IsolationLevel::ReadCommitted,
         clock_jumps: scenario.faults.iter().filter_map(clock_jump).collect(),
         clock_offsets: scenario.faults.iter().filter_map(clock_offset).collect(),
         security: super::auth_setup(scenario).map(Box::new),

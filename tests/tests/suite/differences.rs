@@ -240,10 +240,17 @@ fn announced(scenario: &Scenario) -> String {
 }
 
 #[test]
-fn hidden_aborts_are_announced_only_to_a_reader_of_committed_records() {
-    for (level, is_told) in [("read_committed", true), ("read_uncommitted", false)] {
-        let scenario = changed("follower-hides-an-abort", "read_committed", level);
-        assert_eq!(announced(&scenario).contains("hidden_aborts"), is_told);
+fn only_a_short_read_from_the_former_follower_returns_aborted_records() {
+    let reader = r#""consumer": { "name": "c""#;
+    for (from, to, is_hidden) in [
+        (reader, reader, true),
+        ("read_committed", "read_uncommitted", false),
+        (r#"fetch.bytes": 200"#, r#"fetch.bytes": 200000"#, false),
+        (r#""node": "broker-1""#, r#""node": "broker-2""#, false),
+    ] {
+        let run = run(&changed("follower-hides-an-abort", from, to));
+        assert!(run.violations.is_empty(), "{to}: {:?}", run.violations);
+        assert_eq!(run.excused.iter().any(|it| it.excuse.name == "hidden_aborts"), is_hidden, "{to}");
     }
 }
 

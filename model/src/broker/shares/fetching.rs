@@ -107,8 +107,9 @@ impl Led {
             let (Some(records), Some(last)) = (&mut self.records, batches.last()) else { break };
             let mut taken = records.acquire(wanted, from, &batches);
             if wanted.rules.isolation == IsolationLevel::ReadCommitted {
+                let found = partition.log.finds_aborts_before(last.end_offset());
                 let mut aborted =
-                    Aborted::new(partition.log.aborted_between(batches[0].base_offset(), last.end_offset()));
+                    Aborted::new(partition.log.aborted_between(batches[0].base_offset(), found));
                 batches
                     .iter()
                     .filter(|it| aborted.covers(it))

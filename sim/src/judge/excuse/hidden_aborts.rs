@@ -11,13 +11,18 @@ use trial_model::{
     event::{Event, ReplicaRole},
     protocol::transactions::TransactionResult,
     time::Instant,
-    units::{NodeId, Offset, ProducerId, TopicPartition},
+    units::{GroupId, NodeId, Offset, ProducerId, TopicPartition},
 };
 
 use super::{Excuse, OnKafka};
-use crate::judge::{history::SentRecord, scene::Scene, setup::JudgeSetup, state::Lookup};
+use crate::judge::{
+    history::SentRecord,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, TransactionalBatch},
+};
 
-pub(super) const EXCUSE: Excuse = Excuse {
+pub(crate) const EXCUSE: Excuse = Excuse {
     name: "hidden_aborts",
     is_bug: true,
     lasts: false,
@@ -35,27 +40,38 @@ struct Replica {
     appended: Option<Instant>,
     /// The first offset of each open transaction.
     open: BTreeMap<ProducerId, Offset>,
-    /// The fetch's first abort marker that left no transaction open, until another producer begins one.
-    marker: Option<(ProducerId, Offset)>,
-    /// From an abort marker to the last stable offset of its entry. Only that producer has transactions there.
-    overstated: Vec<(ProducerId, Range<Offset>)>,
+    /// The fetch's abort markers that left no transaction open, until another producer begins one.
+    markers: Vec<(ProducerId, Offset)>,
+    /// From an abort marker to the last stable offset of its entry. A truncation behind the marker does not lower that.
+    overstated: Vec<Range<Offset>>,
 }
 
 /// A partition with transactions.
 #[derive(Default)]
 struct Log {
-    begun: BTreeSet<(ProducerId, Offset)>,
+    producers: BTreeSet<ProducerId>,
     /// The first offset of the transaction of each abort marker.
-    aborted: BTreeMap<(ProducerId, Offset), Offset>,
+    aborted: BTreeMap<(Offset, ProducerId), Offset>,
     replicas: Lookup<NodeId, Replica>,
+}
+
+/// A part of an aborted transaction that a replica has served from behind an overstated entry.
+struct Served {
+    at: Instant,
+    reader: NodeId,
+    /// The share group that has acquired it.
+    group: Option<GroupId>,
+    partition: TopicPartition,
+    /// The first offset of the transaction.
+    first: Offset,
+    offsets: Range<Offset>,
 }
 
 /// The aborted transactions that Kafka may omit from fetch responses.
 #[derive(Default)]
 pub(crate) struct HiddenAborts {
     logs: Lookup<TopicPartition, Log>,
-    /// The parts of them that consumers with `isolation.level=read_committed` were served.
-    served: Vec<(NodeId, TopicPartition, Range<Offset>)>,
+    served: Vec<Served>,
 }
 
 impl HiddenAborts {
@@ -63,15 +79,14 @@ impl HiddenAborts {
     #[inline]
     pub(in crate::judge) fn hear(&mut self, setup: &JudgeSetup, at: Instant, node: NodeId, event: &Event) {
         match *event {
-            Event::TransactionBegan { partition, producer, first, .. } => {
-                let log = self.logs.entry(partition).or_default();
-                log.begun.insert((producer, first));
+            Event::TransactionBegan { partition, producer, .. } => {
+                self.logs.entry(partition).or_default().producers.insert(producer);
             }
             Event::MarkerAppended { partition, producer, result, first: Some(first), at, .. } => {
                 let aborted = &mut self.logs.entry(partition).or_default().aborted;
                 match result {
-                    TransactionResult::Abort => aborted.insert((producer, at), first),
-                    TransactionResult::Commit => aborted.remove(&(producer, at)),
+                    TransactionResult::Abort => aborted.insert((at, producer), first),
+                    TransactionResult::Commit => aborted.remove(&(at, producer)),
                 };
             }
             Event::Appended { partition, role, base, end, producer, control, .. } => {
@@ -81,47 +96,57 @@ impl HiddenAborts {
                 let Some(id) = producer.map(|it| it.id) else { return };
                 if control {
                     replica.open.remove(&id);
-                    if replica.open.is_empty() && log.aborted.contains_key(&(id, base)) {
-                        replica.marker.get_or_insert((id, base));
+                    if replica.open.is_empty() && log.aborted.contains_key(&(base, id)) {
+                        replica.markers.push((id, base));
                     }
-                } else if log.begun.contains(&(id, base)) {
-                    replica.open.insert(id, base);
-                    if let Some((other, marker)) = replica.marker.take_if(|it| it.0 != id) {
-                        replica.overstated.push((other, marker..base));
-                    }
+                } else if log.producers.contains(&id) {
+                    replica.open.entry(id).or_insert(base);
+                    let markers = replica.markers.extract_if(.., |it| it.0 != id);
+                    replica.overstated.extend(markers.map(|(_, marker)| marker..base));
                 }
             }
             Event::ReadServed { partition, reader, replica: false, from, end, .. } => {
-                let Some(log) = self.logs.get(&partition) else { return };
-                let Some(replica) = log.replicas.get(&node) else { return };
-                // The search for aborted transactions stops at an entry by which all that is read was stable.
-                let stop = replica.overstated.iter().find(|(_, it)| it.start < end && end <= it.end);
-                if let Some((id, entry)) = stop
-                    && setup.client(reader).is_some_and(|it| it.read_committed)
-                {
-                    let later = log.aborted.range((*id, entry.start.next())..=(*id, Offset(u64::MAX)));
-                    let parts = later.map(|((_, marker), first)| from.max(*first)..end.min(*marker));
-                    self.served.extend(parts.filter(|it| !it.is_empty()).map(|it| (reader, partition, it)));
-                }
+                self.serves(at, node, (reader, None), partition, from..end);
+            }
+            Event::ShareAcquired { ref group, partition, client, records, .. }
+                if setup.shares_read_committed =>
+            {
+                self.serves(at, node, (client, Some(group)), partition, records.first..records.last.next());
             }
             _ => {}
         }
     }
 
-    /// Whether a consumer has fetched a part of such a transaction.
-    pub(in crate::judge) fn has_served_any(&self) -> bool {
-        !self.served.is_empty()
+    fn serves(
+        &mut self,
+        at: Instant,
+        server: NodeId,
+        (reader, group): (NodeId, Option<&GroupId>),
+        partition: TopicPartition,
+        read: Range<Offset>,
+    ) {
+        let Some(log) = self.logs.get(&partition) else { return };
+        let Some(replica) = log.replicas.get(&server) else { return };
+        // The search for aborted transactions stops at an entry by which all that is read was stable.
+        let stops = replica.overstated.iter().filter(|it| it.start < read.end && read.end <= it.end);
+        let Some(stop) = stops.map(|it| it.start).min() else { return };
+        for (&(marker, _), &first) in log.aborted.range((stop.next(), ProducerId(0))..) {
+            let offsets = read.start.max(first)..read.end.min(marker);
+            if stop < first && !offsets.is_empty() {
+                self.served.push(Served { at, reader, group: group.cloned(), partition, first, offsets });
+            }
+        }
     }
 }
 
 impl Replica {
     fn appends(&mut self, at: Instant, role: ReplicaRole, batch: Range<Offset>) {
         if self.appended.replace(at) != Some(at) || role == ReplicaRole::Leader {
-            self.marker = None;
+            self.markers.clear();
         }
         if batch.start < self.end {
             self.open.retain(|_, first| *first < batch.start);
-            self.overstated.retain(|(_, it)| it.start < batch.start);
+            self.overstated.retain(|it| it.start < batch.start);
         } else if batch.start > self.end {
             // Their markers may be in the gap.
             self.open.clear();
@@ -140,10 +165,77 @@ impl Scene<'_> {
         partition: TopicPartition,
         offset: Offset,
     ) -> bool {
-        let is_served = self.history.hidden_aborts.served.iter().any(|(node, place, offsets)| {
-            reader.is_none_or(|it| it == *node) && *place == partition && offsets.contains(&offset)
-        });
-        self.grants(&EXCUSE, is_served && !self.setup.demands(check))
+        let is_reader = |node: NodeId| {
+            reader.is_none_or(|it| it == node) && self.setup.client(node).is_some_and(|it| it.read_committed)
+        };
+        self.hides_abort(check, partition, |it| is_reader(it.reader) && it.offsets.contains(&offset))
+    }
+
+    /// The same for a share group. The next read may learn of the abort, and archive the record without an event.
+    pub(crate) fn hides_abort_from(
+        &self,
+        check: &str,
+        group: &GroupId,
+        partition: TopicPartition,
+        offset: Offset,
+    ) -> bool {
+        self.hides_abort(check, partition, |it| {
+            it.group.as_ref() == Some(group) && it.offsets.contains(&offset)
+        })
+    }
+
+    /// Whether a processor may have restored its store from an aborted record of the changelog before it sent `later`.
+    pub(crate) fn restores_aborted(&self, check: &str, aborted: &SentRecord, later: &SentRecord) -> bool {
+        self.hides_abort(check, self.history.partitions[aborted.place as usize].id, |it| {
+            it.reader == later.node
+                && (aborted.at..=later.at).contains(&it.at)
+                && aborted.acked_at.or(aborted.read_at).is_none_or(|offset| it.offsets.contains(&offset))
+        })
+    }
+
+    fn hides_abort(
+        &self,
+        check: &str,
+        partition: TopicPartition,
+        is_meant: impl Fn(&Served) -> bool,
+    ) -> bool {
+        let mut served = self.history.hidden_aborts.served.iter();
+        self.grants(
+            &EXCUSE,
+            served.any(|it| it.partition == partition && is_meant(it)) && !self.setup.demands(check),
+        )
+    }
+
+    /// The aborted records that share groups and programs got as committed: the time, the reader and the first record of each
+    /// read. No `consume.read` tells these.
+    pub(crate) fn hidden_abort_reads(&self) -> Vec<(Instant, NodeId, TopicPartition, Offset)> {
+        let read = |it: &Served| {
+            let (at, offsets) =
+                if it.group.is_some() { (it.at, it.offsets.clone()) } else { self.fetched_unwarned(it)? };
+            let log = &self.cluster.partition(it.partition)?.transactions;
+            let is_aborted = |offset: &Offset| {
+                matches!(
+                    log.at(*offset),
+                    Some(TransactionalBatch::Ended { result: TransactionResult::Abort, .. })
+                )
+            };
+            Some((
+                at,
+                it.reader,
+                it.partition,
+                (offsets.start.0..offsets.end.0).map(Offset).find(is_aborted)?,
+            ))
+        };
+        self.history.hidden_aborts.served.iter().filter_map(read).collect()
+    }
+
+    /// When a program with `isolation.level=read_committed` got these records in a response that lacks their transaction.
+    fn fetched_unwarned(&self, served: &Served) -> Option<(Instant, Range<Offset>)> {
+        let fetches = self.history.wire.nodes.get(&served.reader)?.fetches.get(&served.partition)?;
+        fetches.iter().filter(|it| it.read_committed && served.at <= it.at).find_map(|it| {
+            let offsets = it.offsets.start.max(served.offsets.start)..it.offsets.end.min(served.offsets.end);
+            (!offsets.is_empty() && it.last_aborted < Some(served.first)).then_some((it.at, offsets))
+        })
     }
 
     /// The same for a record that was read.
@@ -169,7 +261,6 @@ mod tests {
     fn hidden(log: &str, server: u32, end: u64) -> Vec<u64> {
         let mut hidden = HiddenAborts::default();
         Bench::with("no_aborted_reads", |setup| {
-            setup.clients[1].read_committed = true;
             let (partition, epoch, leader) = (P, ProducerEpoch(0), LeaderEpoch(1));
             let batches = log.split(' ').zip(0..).flat_map(|(it, nth)| it.chars().map(move |it| (it, nth)));
             let mut first = None;
@@ -206,7 +297,7 @@ mod tests {
                 Event::ReadServed { partition, reader: C1, replica: false, epoch, from, end, bound: end };
             hidden.hear(setup, Instant(9), b(server), &read);
         });
-        hidden.served.iter().flat_map(|(.., it)| it.start.0..it.end.0).collect()
+        hidden.served.iter().flat_map(|it| it.offsets.start.0..it.offsets.end.0).collect()
     }
 
     #[test]

@@ -106,7 +106,7 @@ pub(crate) use self::{
     forgotten_owners::ForgottenOwners,
     forgotten_proposals::ForgottenFollower,
     former_log_starts::FormerLogStarts,
-    hidden_aborts::HiddenAborts,
+    hidden_aborts::{EXCUSE as HIDDEN_ABORTS, HiddenAborts},
     kafka_bugs::KafkaBug,
     late_metadata::{LateMetadata, OldBrokerLists},
     new_disks::NewDisks,

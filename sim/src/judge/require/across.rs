@@ -13,9 +13,13 @@ use crate::{
     words::{are, grouped},
 };
 
-/// The requirements that are broken.
-pub(crate) fn across_clusters(total: &MirrorTotal, config: &MirrorConfig) -> Vec<Violation> {
-    [lost(total), gaps(total, config), repeats(total, config)]
+/// The requirements that are broken. `read_committed` is the isolation level of the mirror.
+pub(crate) fn across_clusters(
+    total: &MirrorTotal,
+    config: &MirrorConfig,
+    read_committed: bool,
+) -> Vec<Violation> {
+    [lost(total), gaps(total, config), repeats(total, config, read_committed)]
         .into_iter()
         .flatten()
         .map(|it| it.by(MIRROR))
@@ -60,7 +64,7 @@ fn gaps(total: &MirrorTotal, config: &MirrorConfig) -> Option<Violation> {
     (records > 0).then_some(violation)
 }
 
-fn repeats(total: &MirrorTotal, config: &MirrorConfig) -> Option<Violation> {
+fn repeats(total: &MirrorTotal, config: &MirrorConfig, read_committed: bool) -> Option<Violation> {
     let (groups, _, by) = affected(total, |it| it.again + it.aborted);
     let first = groups.first()?;
     let headline = match affected(total, |it| it.again).1 {
@@ -72,7 +76,10 @@ fn repeats(total: &MirrorTotal, config: &MirrorConfig) -> Option<Violation> {
     };
     let mut violation = Violation::new(Finding::RecordsProcessedInBothClusters, headline);
     if first.aborted > 0 {
-        let why = "the mirror copies aborted records: it does not use isolation.level=read_committed";
+        let why = match read_committed {
+            true => "the source has returned aborted records to the mirror as committed",
+            false => "the mirror copies aborted records: it does not use isolation.level=read_committed",
+        };
         violation = violation.line(Label::Cause, why.into());
     }
     if total.again > 0 {

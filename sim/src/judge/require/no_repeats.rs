@@ -57,7 +57,8 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
             let reads_all = |client: &ClientInfo| {
                 let group =
                     client.member.as_ref().map_or(client.application.as_str(), |it| it.group.as_str());
-                group == it.group && !client.read_committed
+                let is_isolated = client.shares.is_some() && run.scene.setup.shares_read_committed;
+                group == it.group && !client.read_committed && !is_isolated
             };
             if run.scene.setup.clients.iter().any(reads_all) {
                 text += ": it does not use isolation.level=read_committed";

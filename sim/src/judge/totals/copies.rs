@@ -227,7 +227,8 @@ pub(crate) fn mirrored(
             ..group
         }));
     }
-    let broken = crate::judge::require::across_clusters(&total, config);
+    let read_committed = scene.setup.client(crate::trace::names::MIRROR).is_some_and(|it| it.read_committed);
+    let broken = crate::judge::require::across_clusters(&total, config, read_committed);
     (total, broken)
 }
 

@@ -361,6 +361,12 @@ impl Observer {
                     partition,
                     offsets: from..end,
                     read_committed,
+                    last_aborted: it
+                        .transactions
+                        .iter()
+                        .flat_map(|it| &it.aborted)
+                        .map(|it| it.first_offset)
+                        .max(),
                     is_first: before.is_none(),
                 });
             }
