@@ -51,7 +51,7 @@ pub(super) trait HostedCoordinator: Sized {
         partition.leader().map(|leader| leader.epoch_start)
     }
     /// Whether it loads the log before all records from before its leader epoch are committed.
-    fn loads_at_once(_: &Broker, _: &Partition) -> bool {
+    fn loads_at_once(_: &Broker) -> bool {
         false
     }
     /// Called before the coordinator of a partition stops, and also if there is none.
@@ -206,9 +206,7 @@ impl Broker {
             let Some(end) = C::loads_until(&replica.partition, museum) else { return };
             let Some(coordinator) = C::all(self).by_slot.get(&slot) else { return };
             // Before the registration it answers no request, so there is nothing to wait for.
-            if replica.partition.high_watermark() < end
-                && !self.has_former_roles()
-                && !C::loads_at_once(self, &replica.partition)
+            if replica.partition.high_watermark() < end && !self.has_former_roles() && !C::loads_at_once(self)
             {
                 return;
             }

@@ -132,6 +132,9 @@ impl ProducersFailForAReason {
         if latest.is_some_and(|latest| self.refusals.excuses(scene, latest, error)) {
             return true;
         }
+        if error == ErrorCode::InvalidTxnState && scene.may_have_lost_partition_of(id) {
+            return true;
+        }
         let Some(known) = scene.cluster.transactions.get(id) else { return false };
         // The id was not used for `transactional.id.expiration.ms`.
         if known.state == TransactionState::Dead

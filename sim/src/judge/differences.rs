@@ -90,12 +90,6 @@ pub const DIFFERENCES: &[Difference] = &[
         },
     },
     Difference {
-        name: "uncommitted_states",
-        case: "a second failover loses uncommitted transaction states",
-        kafka: "Kafka's coordinator acts on them, so aborted records may become visible",
-        shows: |_, scene| scene.history.uncommitted_decisions.has_waited_in_vain(),
-    },
-    Difference {
         name: "fencing_order",
         case: "a partition's last in-sync brokers expire together",
         kafka: "Kafka may fence them in another order, and then elect another leader",

@@ -303,12 +303,6 @@ fn a_difference_is_announced_only_with_its_fault() {
         assert_eq!(announced(&scenario), name, "{fault}");
     }
     assert_eq!(announced(&named("regressions/lost-permission-outlasts-an-application")), "late_completions");
-    for (name, waits) in [
-        ("regressions/second-failover-forgets-a-partition", true),
-        ("excuses/second-failover-tears-a-transaction", false),
-    ] {
-        assert_eq!(announced(&named(name)).contains("uncommitted_states"), waits, "{name}");
-    }
     for (at, name) in [("800ms", "new_logs"), ("3s", "")] {
         let mut scenario = cluster(json!({}), json!({ "pause": { "node": "broker-1" } }));
         scenario.faults[0].when = serde_json::from_value(json!({ "at": at })).expect("the trigger is valid");

@@ -10,7 +10,6 @@ use crate::{
         replicas::Slot,
     },
     config::BrokerConfig,
-    flat::FlatMap,
     log::AppendResult,
     machine::{Caller, Effects},
     museum::Museum,
@@ -81,22 +80,10 @@ impl HostedCoordinator for TransactionCoordinator {
         config.transaction_state_log_load_buffer_size
     }
 
-    /// As in Kafka, a decision above the high watermark gets its markers at once. The next leader may lack it, and decide
-    /// otherwise. So a broker with lasting data waits.
-    fn loads_at_once(broker: &Broker, partition: &Partition) -> bool {
-        if broker.past.is_lasting {
-            return false;
-        }
-        let mut is_prepared = FlatMap::new();
-        for batch in partition.log.cached().filter(|it| it.end_offset() > partition.high_watermark()) {
-            let records = batch.decode_records().map_while(Result::ok);
-            for record in
-                records.filter_map(|it| TransactionRecord::decode(it.key.as_deref()?, it.value.as_deref()))
-            {
-                is_prepared.insert(record.id, record.value.is_some_and(|it| it.state.is_prepared()));
-            }
-        }
-        is_prepared.values().any(|it| *it)
+    /// As in Kafka, it acts on the states above the high watermark: it sends markers, and confirms partitions. The next leader
+    /// may lack these states. So a broker with lasting data waits.
+    fn loads_at_once(broker: &Broker) -> bool {
+        !broker.past.is_lasting
     }
 
     /// Refuses markers that are not committed.

@@ -9,7 +9,11 @@ use trial_model::{
 };
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Cluster, transactions::SentTransactions};
+use crate::judge::{
+    scene::Scene,
+    state::{Cluster, CoordinatedTransaction},
+    transactions::SentTransactions,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "uncommitted_decisions",
@@ -21,7 +25,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/second-failover-tears-a-transaction"),
 };
 
-/// A transactional id without a committed decision, whose coordinator has begun with uncommitted records.
+/// A transactional id whose coordinator has begun with uncommitted records.
 ///
 /// No event tells what these records say. A marker of that coordinator does, or a batch that it has admitted.
 struct Inherited {
@@ -31,6 +35,8 @@ struct Inherited {
     coordinator: LeaderEpoch,
     /// The end of the uncommitted records.
     end: Offset,
+    /// Whether its last committed state is a decision. The markers may then follow from that one.
+    was_prepared: bool,
     /// The result that the application had asked for by then.
     asked: Option<TransactionResult>,
     /// Whether the coordinator has loaded them.
@@ -68,7 +74,7 @@ impl UncommittedDecisions {
             }
             Event::MarkerAppended { producer, epoch, result, coordinator, .. } => {
                 for it in &mut self.all {
-                    let is_loaded = !it.has_appended || it.asked == Some(result);
+                    let is_loaded = !it.was_prepared && (!it.has_appended || it.asked == Some(result));
                     if (it.producer, it.coordinator) == (producer, coordinator) && is_loaded {
                         it.marked = Some((epoch, result));
                     }
@@ -80,15 +86,13 @@ impl UncommittedDecisions {
                 }
             }
             Event::TransactionBegan { partition, producer, epoch, .. } => {
-                for it in self
-                    .all
-                    .iter_mut()
-                    .filter(|it| it.producer == producer && it.has_loaded && it.decided.is_none())
-                {
-                    if cluster
-                        .transactions
-                        .get(&it.id)
-                        .is_some_and(|known| !known.partitions.contains(&partition))
+                for it in self.all.iter_mut().filter(|it| it.producer == producer && it.has_loaded) {
+                    let has_it = |known: &CoordinatedTransaction| {
+                        known.epoch == epoch && known.partitions.contains(&partition)
+                    };
+                    // The confirmation may arrive after the next coordinator has ended the transaction elsewhere.
+                    if it.decided.is_none_or(|(decided, _)| epoch < decided)
+                        && !cluster.transactions.get(&it.id).is_some_and(has_it)
                     {
                         it.admitted.push((partition, epoch));
                     }
@@ -118,11 +122,6 @@ impl UncommittedDecisions {
         }
     }
 
-    /// Whether records were lost while a coordinator waited for their commit. Kafka's would have acted on them.
-    pub(in crate::judge) fn has_waited_in_vain(&self) -> bool {
-        self.all.iter().any(|it| it.is_lost && !it.has_loaded)
-    }
-
     fn begins(
         &mut self,
         cluster: &Cluster,
@@ -139,13 +138,14 @@ impl UncommittedDecisions {
         let asked =
             |id: &TransactionalId| sent.all.iter().rev().filter(|it| it.id == *id).find_map(|it| it.asked);
         let ids = cluster.transactions.all.iter().filter(|it| it.by == log && committed < end);
-        self.all.extend(ids.filter(|it| !it.state.is_prepared()).map(|it| Inherited {
+        self.all.extend(ids.map(|it| Inherited {
             id: it.id.clone(),
             producer: it.producer,
             log,
             coordinator,
             end,
             asked: asked(&it.id).filter(|(_, at)| *at >= it.at).map(|(result, _)| result),
+            was_prepared: it.state.is_prepared(),
             has_loaded: false,
             has_appended: false,
             is_lost: false,
@@ -165,6 +165,16 @@ impl Scene<'_> {
         let differs =
             |it: &Inherited| it.marked.is_some() && it.marked != it.decided || !it.admitted.is_empty();
         self.grants(&EXCUSE, its.any(|it| it.is_lost && differs(it)))
+    }
+
+    /// Whether a coordinator may have confirmed AddPartitionsToTxn by a lost state, and no transaction of this id has ended
+    /// since. The next coordinator rejects the batch, or EndTxn, with `INVALID_TXN_STATE`.
+    pub(crate) fn may_have_lost_partition_of(&self, id: &TransactionalId) -> bool {
+        let mut its = self.history.uncommitted_decisions.all.iter().filter(|it| it.id == *id);
+        self.grants(
+            &EXCUSE,
+            self.setup.old_transactions && its.any(|it| it.has_loaded && it.is_lost && it.decided.is_none()),
+        )
     }
 }
 
