@@ -6,13 +6,18 @@ use std::{fmt, time::Duration};
 
 use trial_model::{
     event::{BrokerState, Event, ReplicaRole},
+    machine::HaltReason,
     protocol::transactions::TransactionState,
     quorum::FLUSH_WAIT,
     time::Instant,
     units::{NodeId, NodeSet, Offset},
 };
 
-use super::{scene::Scene, state::Cluster};
+use super::{
+    scene::Scene,
+    setup::{ClientKind, JudgeSetup},
+    state::Cluster,
+};
 use crate::{
     scenario::{Scenario, damage::Damage},
     simulate::broker_config,
@@ -99,7 +104,22 @@ pub const DIFFERENCES: &[Difference] = &[
         name: "missing_bytes",
         case: "a broker serves a last segment that lacks a byte",
         kafka: "Kafka appends behind the damage, so writes may fail or be unreadable",
-        shows: |_, scene| scene.cluster.partitions.iter().any(|it| it.has_served_short_segment()),
+        shows: |_, scene| {
+            scene.history.touched.has_served_short_segment
+                || scene.cluster.partitions.iter().any(|it| it.has_served_short_segment())
+        },
+    },
+    Difference {
+        name: "stale_indexes",
+        case: "a broker shuts down again after a missing byte emptied its last segment",
+        kafka: "Kafka keeps the stale index, so the follower may stay out of the ISR",
+        shows: |_, scene| scene.history.touched.has_closed_stale_index,
+    },
+    Difference {
+        name: "client_clocks",
+        case: "a simulated client's wall clock jumps",
+        kafka: "the timeouts, back-offs and lingers of Kafka's clients follow the jump",
+        shows: |_, scene| scene.history.touched.has_moved_client_clock,
     },
 ];
 
@@ -158,6 +178,9 @@ pub(super) struct Touched {
     has_fenced_running: bool,
     has_fenced_together: bool,
     has_damaged_checkpoint: bool,
+    has_served_short_segment: bool,
+    has_closed_stale_index: bool,
+    has_moved_client_clock: bool,
 }
 
 impl Touched {
@@ -220,7 +243,7 @@ impl Touched {
     }
 
     /// Processes an event of the world, before the judge applies it.
-    pub(super) fn world(&mut self, cluster: &Cluster, now: Instant, event: &WorldEvent) {
+    pub(super) fn world(&mut self, cluster: &Cluster, setup: &JudgeSetup, now: Instant, event: &WorldEvent) {
         let quorum = &cluster.quorum;
         match event {
             WorldEvent::DiskDamaged { hit: Some((file, _)), done, .. } => {
@@ -236,7 +259,23 @@ impl Touched {
                 let is_close = |it: MetadataCommit| it.took < FLUSH_WAIT && now.since(it.at) < it.took;
                 self.has_interrupted_flush |= self.only_voter.is_some_and(|it| is_written || is_close(it));
             }
-            WorldEvent::FaultBegan { nodes: Some(nodes), .. } => self.hit(cluster, now, nodes),
+            WorldEvent::NodeStopped { node, how: Stop::Halted(HaltReason::Shutdown), .. } => {
+                self.has_closed_stale_index |= cluster.partitions.iter().any(|it| it.has_stale_index(*node));
+            }
+            // The recovery after a crash repairs the segment.
+            WorldEvent::NodeStarted { .. } => {
+                self.has_served_short_segment |=
+                    cluster.partitions.iter().any(|it| it.has_served_short_segment());
+            }
+            WorldEvent::FaultBegan { id, nodes: Some(nodes) } => {
+                let mut shifts = setup.clock_jumps.iter().chain(&setup.clock_offsets);
+                self.has_moved_client_clock |= shifts.any(|(fault, by)| fault == id && *by != 0)
+                    && setup
+                        .clients
+                        .iter()
+                        .any(|it| it.kind != ClientKind::Program && nodes.contains(it.node));
+                self.hit(cluster, now, nodes);
+            }
             _ => {}
         }
     }

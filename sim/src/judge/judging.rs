@@ -257,7 +257,7 @@ impl Judge {
             self.calm_since = at;
         }
         self.journal.iter_mut().for_each(|it| it.world.push((self.events - 1, at, event.clone())));
-        self.history.touched.world(&self.cluster, at, event);
+        self.history.touched.world(&self.cluster, &self.setup, at, event);
         self.cluster.world(at, event);
         self.history.world(at, event);
         self.accounts.world(at, event);

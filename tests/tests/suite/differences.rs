@@ -310,6 +310,14 @@ fn a_difference_is_announced_only_with_its_fault() {
     }
 }
 
+#[test]
+fn a_jump_is_announced_only_for_the_clock_of_a_client() {
+    for (node, name) in [("p", "client_clocks"), ("broker-1", "")] {
+        let scenario = cluster(json!({}), json!({ "clock_offset": { "node": node, "by": "1s" } }));
+        assert_eq!(announced(&scenario), name);
+    }
+}
+
 /// Sends the inputs on which leaders propose an ISR.
 struct Proposals(mpsc::Sender<InputKind>);
 
