@@ -24,6 +24,7 @@ pub mod printable;
 pub mod encoding;
 pub mod flat;
 mod java;
+mod duty;
 pub mod rng;
 pub mod disk;
 pub mod config;

@@ -49,7 +49,7 @@ def text_of(node: Node | None) -> bytes:
 
 
 def is_left_alone(node: Node) -> bool:
-    """Tests, constants, macros, and code that writes text."""
+    """Tests, constants, macros, audits that only checks call, and code that writes text."""
     before = node.prev_named_sibling
     while before and before.type in ("attribute_item", "line_comment"):
         if re.match(rb"#\[(cfg\(test\)|test)", text_of(before)):
@@ -57,7 +57,8 @@ def is_left_alone(node: Node) -> bool:
         before = before.prev_named_sibling
     if node.type == "function_item":
         is_const = any(it.type == "function_modifiers" and b"const" in text_of(it) for it in node.children)
-        return is_const or b"Formatter" in text_of(node.child_by_field_name("parameters"))
+        is_audit = text_of(node.child_by_field_name("name")).startswith(b"audit")
+        return is_const or is_audit or b"Formatter" in text_of(node.child_by_field_name("parameters"))
     return node.type in ("const_item", "static_item", "const_block", "macro_invocation", "macro_definition")
 
 

@@ -17,6 +17,7 @@ struct Log { end: u32, kept: Vec<u32> }
 impl Log {
     const fn most() -> u32 { if 1 < 2 { 3 } else { 0 } }
     fn note(&self) {}
+    fn audit(&self) -> bool { self.end < 9 }
     fn append(&mut self, size: u32) {
         if has(Bug::Planted) { self.end = 99; } else if size < Log::most() && size != 1 {
             self.kept.push(size);

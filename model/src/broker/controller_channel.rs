@@ -7,6 +7,7 @@ use core::time::Duration;
 
 use super::{Broker, Timer, lifecycle::LifecycleChange};
 use crate::{
+    duty::{Audit, duty},
     event::{BrokerState, Event},
     machine::{Channel, Effects, Outgoing},
     museum::Bug,
@@ -57,6 +58,12 @@ impl ControllerChannel {
     /// When the first request in flight times out.
     pub fn deadline(&self) -> Option<Instant> {
         earliest(self.lifecycle.map(|sent| sent.until), self.proposals.map(|sent| sent.until))
+    }
+
+    /// The connections on which it waits for a response.
+    pub(super) fn awaited(&self) -> impl Iterator<Item = (NodeId, Channel)> {
+        let heartbeat = self.lifecycle.map(|it| (it.to, Channel::HEARTBEAT));
+        heartbeat.into_iter().chain(self.proposals.map(|it| (it.to, Channel::MAIN)))
     }
 }
 
@@ -345,6 +352,18 @@ impl Broker {
             error,
             retried,
         });
+    }
+
+    pub(super) fn audit_proposals(&self) -> Audit {
+        let channel = &self.controller_channel;
+        duty!(
+            "back off after a failed ISR proposal",
+            channel.proposals_back_off || !self.has_timer(Timer::ProposalRetry)
+        );
+        let leader = |id| self.replica(id)?.leader().filter(|it| it.isr.proposed().is_some());
+        self.proposals.audit(channel.proposals.map(|it| it.correlation), |it| {
+            leader(it.partition).is_some_and(|leader| leader.epoch == it.leader_epoch)
+        })
     }
 }
 

@@ -7,6 +7,7 @@ use core::time::Duration;
 
 use super::{Broker, Timer, controller_channel::FORWARDING};
 use crate::{
+    duty::{Audit, duty},
     event::Event,
     flat::FlatMap,
     machine::{Caller, Effects, Outgoing},
@@ -51,6 +52,11 @@ impl Forwarding {
     /// The backoff is over.
     pub fn backoff_over(&mut self) {
         self.backing_off = false;
+    }
+
+    /// The connections on which it waits for a response.
+    pub(super) fn awaited(&self) -> impl Iterator<Item = (NodeId, crate::machine::Channel)> {
+        self.requests.values().filter_map(|it| it.sent_to).chain(self.ids_from).map(|to| (to, FORWARDING))
     }
 }
 
@@ -210,6 +216,22 @@ impl Broker {
             let result = Ok((id, epoch));
             self.answer(caller, Response::InitProducerId(InitProducerIdResponse { result }), effects);
         }
+    }
+
+    pub(super) fn audit_forwarding(&self) -> Audit {
+        let Forwarding { requests, unsent, backing_off, ids_from } = &self.forwarding;
+        let for_ids = self.producer_ids.in_flight();
+        duty!("keep track of its request for producer ids", for_ids.is_some() == ids_from.is_some());
+        duty!(
+            "time a forwarded request",
+            requests.keys().chain(&for_ids).all(|id| self.has_timer(Timer::Forwarded(*id)))
+        );
+        duty!(
+            "forward a request once",
+            requests.iter().all(|(id, it)| it.sent_to.is_none() == unsent.contains(id))
+        );
+        duty!("time the back-off of forwarded requests", *backing_off == self.has_timer(Timer::ForwardRetry));
+        Ok(())
     }
 }
 

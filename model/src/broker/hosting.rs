@@ -11,6 +11,7 @@ use alloc::{vec, vec::Vec};
 use super::{Broker, Timer, disk_reads::DiskReadPurpose, replicas::Slot};
 use crate::{
     config::BrokerConfig,
+    duty::{Audit, duty},
     event::Event,
     flat::FlatMap,
     log::LogRead,
@@ -325,5 +326,16 @@ impl Broker {
         let timeout = self.config.request_timeout_ms;
         let request = Request::CreateTopics(CreateTopicsRequest::new(vec![topic], timeout));
         self.forward_own(now, request);
+    }
+
+    pub(super) fn audit_hosted<C: HostedCoordinator>(&self) -> Audit {
+        let all = C::all(self);
+        for (slot, _) in self.replicas.iter().filter(|(_, it)| all.owns(it.partition.id().topic)) {
+            duty!(
+                "keep the timer of a coordinator",
+                self.timers.get(&C::timer(slot)) == all.by_slot.get(&slot).and_then(C::deadline)
+            );
+        }
+        Ok(())
     }
 }

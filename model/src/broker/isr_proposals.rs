@@ -7,6 +7,7 @@
 use alloc::vec::Vec;
 
 use crate::{
+    duty::{Audit, duty},
     flat::FlatMap,
     museum::{Bug, Museum},
     protocol::alter_partition::IsrProposal,
@@ -76,6 +77,16 @@ impl IsrProposals {
         }
         self.waiting.entry(proposal.partition).or_insert(proposal);
         true
+    }
+
+    pub(super) fn audit(
+        &self,
+        timed: Option<CorrelationId>,
+        is_wanted: impl Fn(&IsrProposal) -> bool,
+    ) -> Audit {
+        duty!("time its AlterPartition request", timed == self.in_flight.as_ref().map(|it| it.correlation));
+        duty!("drop an outdated ISR proposal", self.waiting.values().all(is_wanted));
+        Ok(())
     }
 }
 

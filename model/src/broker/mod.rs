@@ -31,6 +31,7 @@
 //! | `startup.rs`, `stated_data.rs`, `checkpoints.rs`, `cleaning.rs`, `flushing.rs`, `shutdown.rs` | the disk, from start to stop |
 //! | `log_dirs/` | several log directories: where each log is, failures, and moves between them |
 //! | `zookeeper/` | what takes the place of the metadata log and of heartbeats in a cluster on ZooKeeper |
+//! | `audit.rs` | for checks: whether the parts of its state fit together |
 //!
 //! The rules for one partition (ISR, high watermark, truncation) are in [`partition`](crate::partition).
 
@@ -75,6 +76,7 @@ mod cleaning;
 mod flushing;
 mod shutdown;
 mod zookeeper;
+mod audit;
 #[cfg(test)]
 mod tests;
 

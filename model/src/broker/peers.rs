@@ -6,6 +6,7 @@ use core::{mem::discriminant, time::Duration};
 
 use super::{Broker, Timer, transactions::SentMarker};
 use crate::{
+    duty::{Audit, duty},
     flat::FlatMap,
     machine::{Caller, Channel, ConnectionId, Effects, Outgoing},
     protocol::{ErrorCode, Request, Response},
@@ -62,6 +63,16 @@ impl Peers {
     /// Answers a request that this broker has sent to itself.
     pub(super) fn answer_self(&mut self, correlation: CorrelationId, response: Response) {
         self.from_self.push_back((correlation, response));
+    }
+
+    /// The connections on which it waits for a response.
+    pub(super) fn awaited(&self) -> impl Iterator<Item = (NodeId, Channel)> {
+        self.sent.values().map(|(to, purpose)| (*to, purpose.channel()))
+    }
+
+    /// The requests in flight, with their receivers.
+    pub(super) fn in_flight(&self) -> impl Iterator<Item = &(NodeId, Purpose)> {
+        self.sent.values()
     }
 }
 
@@ -202,5 +213,14 @@ impl Broker {
             }
             Purpose::Share => self.on_state_response(now, peer, None, effects),
         }
+    }
+
+    pub(super) fn audit_peers(&self) -> Audit {
+        let timed = self.timers.iter().filter(|it| matches!(it.0, Timer::PeerRequest(_))).map(|it| *it.0);
+        duty!(
+            "time exactly its requests to brokers",
+            timed.eq(self.peers.sent.keys().map(|id| Timer::PeerRequest(*id)))
+        );
+        Ok(())
     }
 }

@@ -97,6 +97,11 @@ impl ProducerIds {
         self.next_block = Some(block);
         self.wanted = false;
     }
+
+    /// The request for a block that is not answered yet.
+    pub fn in_flight(&self) -> Option<CorrelationId> {
+        self.requested
+    }
 }
 
 /// The next block is requested when this many ids are left: a tenth of Kafka's block size.

@@ -16,6 +16,7 @@ use alloc::{collections::VecDeque, vec::Vec};
 
 use super::{Broker, replicas::Slot};
 use crate::{
+    duty::{Audit, duty},
     event::{Event, TruncateReason},
     flat::{FlatMap, FlatSet},
     machine::{Channel, Effects, Outgoing},
@@ -207,6 +208,58 @@ impl Fetchers {
     /// Stops all fetch loops.
     pub fn stop(&mut self) {
         *self = Fetchers::default();
+    }
+
+    /// The connections on which it waits for a response.
+    pub(super) fn awaited(&self) -> impl Iterator<Item = (NodeId, Channel)> {
+        self.by_leader
+            .iter()
+            .filter(|(_, it)| it.in_flight.is_some())
+            .map(|(leader, _)| (*leader, Channel::FETCH))
+    }
+
+    pub(super) fn audit(&self, replicas: &super::Replicas) -> Audit {
+        let followed: usize = self.by_leader.values().map(|it| it.followed.len()).sum();
+        duty!("fetch each partition from one leader", followed == self.leader_of.len());
+        for (leader, it) in &self.by_leader {
+            let timer = self.timers.get(leader);
+            let is_idle = it.in_session.is_empty() && it.changed.is_empty() && it.backing_off.is_empty();
+            duty!("go on fetching", it.writing.is_empty() && (timer.is_some() || is_idle));
+            duty!(
+                "time its Fetch",
+                it.in_flight.is_none_or(|sent| timer == Some(sent.until) && it.backs_off_until.is_none())
+            );
+            duty!("close an idle fetcher", timer.is_some() || !it.followed.is_empty());
+            duty!(
+                "abandon exactly the Fetch of an idle fetcher",
+                it.abandoned == (it.followed.is_empty() && it.in_flight.is_some())
+            );
+            duty!(
+                "end a fetch session with its connection",
+                it.connected || it.in_session.is_empty() && it.forgotten.is_empty()
+            );
+            let paused = || it.backing_off.keys().chain(it.out_of_range.keys());
+            duty!(
+                "pause a partition after an error",
+                paused().all(|id| !it.in_session.contains_key(id) && !it.changed.contains(id))
+            );
+            let mut known = paused().chain(it.in_session.keys()).chain(&it.changed);
+            duty!("stop fetching a partition", known.all(|id| it.followed.contains_key(id)));
+            for (id, slot) in &it.followed {
+                let held = replicas.get(*slot).map(|it| &it.partition).filter(|it| it.id() == *id);
+                duty!(
+                    "stop fetching a partition",
+                    held.and_then(|it| it.follower()?.leader) == Some(*leader)
+                );
+                let Some((told, held)) = it.in_session.get(id).zip(held) else { continue };
+                let is_known = (Some(told.epoch), told.offset) == (held.epoch(), held.log.end());
+                duty!(
+                    "tell the leader its position",
+                    (is_known || it.changed.contains(id)) && !it.forgotten.contains(id)
+                );
+            }
+        }
+        Ok(())
     }
 }
 

@@ -12,6 +12,7 @@ use smallvec::SmallVec;
 
 use super::replicas::Slot;
 use crate::{
+    duty::{Audit, duty},
     flat::{FlatMap, FlatSet},
     machine::{Caller, ConnectionId},
     museum::{Bug, Museum},
@@ -364,6 +365,38 @@ impl Sessions {
             self.by_expiry.remove(&(until, id));
         }
         (0u32..).zip(session.entries).filter_map(|(at, entry)| Some((at, entry?.slot?))).collect()
+    }
+
+    pub(super) fn audit(&self, replicas: &super::Replicas) -> Audit {
+        let (mut waiting, mut readers) = (0, 0);
+        for (id, session) in &self.open {
+            let is_timed = session.waits_until.is_some_and(|at| self.by_expiry.contains(&(at, *id)));
+            duty!(
+                "time a Fetch that waits",
+                is_timed == session.waiting.is_some() && session.unfinished.is_none()
+            );
+            waiting += usize::from(is_timed);
+            duty!("index a fetch session", session.index.len() + session.free.len() == session.entries.len());
+            for (named, at) in &session.index {
+                let entry = session.entry(*at).filter(|it| it.asked.partition == *named);
+                let Some(slot) = entry.ok_or("index a fetch session")?.slot else { continue };
+                let replica = replicas.get(slot).filter(|it| it.readers.contains(&(*id, *at)));
+                let held = &replica.ok_or("know the readers of a replica")?.partition;
+                readers += 1;
+                let told = session.replica.and_then(|it| held.leader()?.remote(it.replica)?.announced);
+                if let Some(told) = told.filter(|it| is_timed && it.connection == *id) {
+                    let is_known =
+                        told.high_watermark >= held.high_watermark() && told.log_start >= held.log.start();
+                    duty!("tell a follower its offsets", is_known || session.changed.contains(at));
+                }
+            }
+        }
+        duty!("cancel the timer of a Fetch", waiting == self.by_expiry.len());
+        duty!(
+            "forget a former reader",
+            readers == replicas.iter().map(|(_, it)| it.readers.len()).sum::<usize>()
+        );
+        Ok(())
     }
 }
 

@@ -11,6 +11,7 @@ use core::{mem, time::Duration};
 
 use super::{Broker, Timer};
 use crate::{
+    duty::{Audit, duty},
     event::{Event, QuotaUse},
     flat::FlatMap,
     machine::{Caller, ConnectionId, Effects, Outgoing},
@@ -323,6 +324,24 @@ impl Broker {
         {
             effects.mail.push(Outgoing::Mute { connection, muted: true });
         }
+    }
+
+    pub(super) fn audit_throttling(&self) -> Audit {
+        for (id, it) in &self.throttling.connections {
+            duty!("stop measuring a closed connection", self.connections.is_open(*id));
+            duty!("count a request for its quotas", it.bytes.is_none() || self.connections.is_busy(*id));
+            duty!("unmute a connection", !it.is_muted || self.connections.is_busy(*id));
+            self.metadata.image.quotas().audit(&it.client)?;
+        }
+        for (timer, _) in self.timers.iter() {
+            if let Timer::Unmute(id) = timer {
+                duty!(
+                    "cancel the throttle of a closed connection",
+                    self.throttling.connections.contains_key(id)
+                );
+            }
+        }
+        Ok(())
     }
 }
 

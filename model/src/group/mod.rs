@@ -21,6 +21,7 @@
 //! - `committing`: offset commits, their expiry and their deletion.
 //! - `transactional`: offsets that a transaction commits.
 //! - `describing`: ListGroups, DescribeGroups and DeleteGroups.
+//! - `audit`: for checks, whether timers and groups fit together.
 //!
 //! KIPs: 62, 134, 211, 345, 394, 559, 814, 848, 932.
 
@@ -34,6 +35,7 @@ mod simple;
 mod committing;
 pub mod transactional;
 mod describing;
+mod audit;
 #[cfg(test)]
 mod tests;
 

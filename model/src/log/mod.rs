@@ -64,6 +64,7 @@ use self::{
 };
 use crate::{
     disk::{DiskWork, FileName},
+    duty::{Audit, duty},
     museum::{Bug, Museum},
     protocol::{ErrorCode, transactions::AbortedTransaction},
     record::batch::{Batch, Batches},
@@ -393,5 +394,17 @@ impl Log {
     /// The index of the segment that holds `offset`, or of the last segment before it.
     fn segment_of(&self, offset: Offset) -> usize {
         self.segments.partition_point(|segment| segment.base <= offset).saturating_sub(1)
+    }
+
+    pub(crate) fn audit(&self) -> Audit {
+        duty!(
+            "end the disk operations of a log",
+            self.cold_reads.is_empty() && (self.disk_queue.is_idle() || self.disk_queue.is_deleting())
+        );
+        duty!(
+            "keep the ends of a log in order",
+            self.flushed <= self.written && self.flush_requested() <= self.end
+        );
+        self.tail.audit(self.end)
     }
 }

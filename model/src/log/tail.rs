@@ -3,7 +3,11 @@
 use alloc::collections::VecDeque;
 
 use super::config::LogConfig;
-use crate::{record::batch::Batch, units::Offset};
+use crate::{
+    duty::{Audit, duty},
+    record::batch::Batch,
+    units::Offset,
+};
 
 /// A batch in memory, and its position in the segment's file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,6 +107,15 @@ impl Tail {
     pub fn clear(&mut self) {
         self.batches.clear();
         self.bytes = 0;
+    }
+
+    pub(super) fn audit(&self, end: Offset) -> Audit {
+        /// It would take too long to add up more batches.
+        const FEW: usize = 32;
+        duty!("drop truncated batches from memory", self.last().is_none_or(|it| it.end_offset() <= end));
+        let sizes = self.iter().map(|it| it.batch.size() + self.overhead);
+        duty!("count the batches in memory", self.batches.len() > FEW || self.bytes == sizes.sum::<usize>());
+        Ok(())
     }
 }
 

@@ -28,6 +28,7 @@ use self::{
 };
 use crate::{
     disk::DiskWork,
+    duty::{Audit, duty},
     event::{Event, LogStartReason, PartitionState, TruncateReason},
     log::{AppendResult, Log},
     machine::Effects,
@@ -441,5 +442,25 @@ impl Partition {
     /// The ISR, if this replica leads.
     pub fn isr(&self) -> Option<&Isr> {
         self.leader().map(|leader| &leader.isr)
+    }
+
+    pub(crate) fn audit(&self) -> Audit {
+        let (start, written) = (self.log.start(), self.log.written());
+        if let Some(it) = self.leader().filter(|it| it.isr.committed().len() > it.remotes().len()) {
+            let shared =
+                it.remotes().iter().map(|it| it.log_end.unwrap_or_default()).fold(written, Offset::min);
+            duty!("commit what all replicas have", shared <= self.high_watermark);
+        } else if let Some(it) = self.follower() {
+            duty!(
+                "adopt the leader's high watermark",
+                it.high_watermark(written) <= Some(self.high_watermark)
+            );
+            duty!(
+                "adopt the leader's log start",
+                it.leader_log_start.is_none_or(|it| it.min(self.high_watermark) <= start)
+            );
+        }
+        duty!("lower its high watermark to the log end", self.high_watermark <= written);
+        self.log.audit()
     }
 }

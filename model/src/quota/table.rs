@@ -1,6 +1,7 @@
 //! The quotas of a cluster, and which of them applies to a client.
 
 use crate::{
+    duty::{Audit, duty},
     flat::FlatMap,
     protocol::quotas::{EntityName, QuotaEntity, QuotaKind, QuotaLimits, Requester},
 };
@@ -78,6 +79,27 @@ impl QuotaTable {
             let (user, client_id) = (of_user.map(|_| user.clone()), of_id.map(|_| id.clone()));
             Some(AppliedQuota { limit, shared_by: QuotaEntity { user, client_id } })
         })
+    }
+
+    pub(crate) fn audit(&self, client: &Requester) -> Audit {
+        let rank = |name: &Option<EntityName>, own: &str| match name {
+            Some(EntityName::Named(name)) => (**name == *own).then_some(0),
+            Some(EntityName::Default) => Some(1),
+            None => Some(2),
+        };
+        for kind in QuotaKind::ALL {
+            let limits = self.limits[kind as usize]
+                .iter()
+                .filter(|(it, _)| it.client_id.is_none() || !client.client_id.is_empty());
+            let ranked = limits.filter_map(|(it, limit)| {
+                Some((rank(&it.user, &client.user)?, rank(&it.client_id, &client.client_id)?, *limit))
+            });
+            duty!(
+                "apply the most specific quota",
+                ranked.min().map(|it| it.2) == self.applied(client, kind).map(|it| it.limit)
+            );
+        }
+        Ok(())
     }
 }
 

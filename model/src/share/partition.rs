@@ -10,6 +10,7 @@ use core::ops::Range;
 
 use super::ShareRules;
 use crate::{
+    duty::{Audit, duty},
     museum::Bug,
     protocol::{
         ErrorCode,
@@ -272,6 +273,23 @@ impl SharePartition {
         }
         self.advance();
         expired
+    }
+
+    pub(crate) fn audit(&self, is_running: impl Fn(WriteId) -> bool) -> Audit {
+        let mut next = self.start;
+        for it in &self.spans {
+            duty!(
+                "keep one state for each shared record",
+                it.offsets.start == next && !it.offsets.is_empty()
+            );
+            duty!("end a write of shared records", it.write.is_none_or(&is_running));
+            duty!(
+                "remove a lock",
+                it.lock.is_none() || it.state == RecordState::Acquired || it.write.is_some()
+            );
+            next = it.offsets.end;
+        }
+        Ok(())
     }
 }
 

@@ -7,6 +7,7 @@ use super::{
     state::{ChangeReply, TransactionChange, TransactionMetadata},
 };
 use crate::{
+    duty::{Audit, duty},
     museum::Bug,
     protocol::{ErrorCode, transactions::TransactionState},
     time::{Instant, earliest},
@@ -88,5 +89,18 @@ impl TransactionCoordinator {
             }
         }
         self.pending_writes.retain(|_, write| write.due > now || write.forgets.is_none());
+    }
+
+    pub(crate) fn audit(&self) -> Audit {
+        let is_set = |timer| self.timers.get(&timer).is_some();
+        duty!(
+            "schedule the expiry of transactions",
+            !self.active || is_set(Timer::Abort) && is_set(Timer::Expiry)
+        );
+        duty!(
+            "complete a transaction",
+            is_set(Timer::Retry) || self.ending.values().all(|it| !it.missing.is_empty())
+        );
+        Ok(())
     }
 }

@@ -3,7 +3,10 @@
 //! The log on disk is compared before and after each compaction. If the broker dies meanwhile, the log is compared
 //! after it has been recovered.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use bytes::Bytes;
 use trial_model::{
@@ -12,7 +15,7 @@ use trial_model::{
     log::{Log, batch::Batch},
     node::Node,
     time::Timestamp,
-    units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
+    units::{LeaderEpoch, NodeId, NodeSet, Offset, ProducerId, TopicPartition},
 };
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Violation, declare};
@@ -20,7 +23,7 @@ use crate::{judge::state::Lookup, trace::world_event::WorldEvent, world::disk::D
 
 declare! {
     safety(compaction_keeps_newest, "WB-Compaction");
-    about "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, the last batch of each producer, and the log end. It removes all older records and those of aborted transactions.";
+    about "Compaction stays below the high watermark. It keeps the newest record of every key, tombstones for delete.retention.ms, the markers of transactions that have records left, the last batch of each producer, and the log end. It removes all older records, those of aborted transactions, and expired tombstones and markers.";
     judged_by Inspect: CompactionKeepsNewest::default();
     leads_to [];
     relies_on OwnTopic;
@@ -61,6 +64,8 @@ struct StoredBatch {
     horizon: Option<Timestamp>,
     /// Whether its records belong to an aborted transaction.
     aborted: bool,
+    /// The producer of a transactional batch, and whether it is a control batch.
+    transaction: Option<(ProducerId, bool)>,
     records: Vec<StoredRecord>,
 }
 
@@ -200,7 +205,32 @@ impl Compaction {
     fn wrong(&self, after: &[StoredBatch], start: Offset, whole: bool) -> Option<(Option<Offset>, String)> {
         let newest = self.newest();
         let is_newest = |record: &StoredRecord| newest.binary_search(&record.offset).is_ok();
-        self.lost(after, start, &newest).or_else(|| self.wrong_in(after, start, whole, &is_newest))
+        self.lost(after, start, &newest)
+            .or_else(|| self.wrong_in(after, start, whole, &is_newest))
+            .or_else(|| self.wrong_expiry(after).filter(|_| whole))
+    }
+
+    /// A marker gets its delete horizon once its transaction has no batch left. Nothing stays beyond its horizon (KIP-534).
+    fn wrong_expiry(&self, after: &[StoredBatch]) -> Option<(Option<Offset>, String)> {
+        let mut begun = BTreeSet::new();
+        self.before.iter().find_map(|was| {
+            let is_needless = match was.transaction {
+                Some((producer, true)) => !begun.remove(&producer),
+                other => {
+                    begun.extend(other.map(|it| it.0));
+                    false
+                }
+            };
+            let held = &after[after.binary_search_by_key(&was.base, |it| it.base).ok()?];
+            let expires = is_needless && held.marks > 0 || held.records.iter().any(|it| it.value.is_none());
+            let wrong = match was.horizon {
+                Some(horizon) if expires && horizon <= self.began => "was kept beyond its delete horizon",
+                None if expires && held.horizon.is_none() => "has got no delete horizon",
+                None if !expires && held.horizon.is_some() => "has got a delete horizon, but must stay",
+                _ => return None,
+            };
+            Some((Some(held.base), format!("the batch @{} {wrong}", held.base)))
+        })
     }
 
     /// The first record or marker that had to stay, and is gone.
@@ -352,6 +382,7 @@ fn held(batch: &Batch) -> Option<StoredBatch> {
         marks: if control { batch.header().record_count } else { 0 },
         horizon: batch.delete_horizon(),
         aborted: false,
+        transaction: batch.header().producer.filter(|_| batch.is_transactional()).map(|it| (it.id, control)),
         records,
     })
 }
@@ -407,7 +438,16 @@ mod tests {
             })
             .collect();
         let (end, epoch) = (Offset(base + keys.len() as u64), LeaderEpoch(1));
-        StoredBatch { base: Offset(base), end, epoch, marks: 0, horizon: None, aborted: false, records }
+        StoredBatch {
+            base: Offset(base),
+            end,
+            epoch,
+            marks: 0,
+            horizon: None,
+            aborted: false,
+            transaction: None,
+            records,
+        }
     }
 
     fn without(mut held: StoredBatch, offsets: &[u64]) -> StoredBatch {
@@ -471,6 +511,35 @@ mod tests {
         // A marker without records has a horizon, like a tombstone.
         let expired = vec![until(mark(), 1_000), batch(1, &["b"])];
         assert_eq!(wrong(expired, &[batch(1, &["b"])]), None);
+    }
+
+    #[test]
+    fn a_marker_expires_once_its_transaction_has_no_batch() {
+        let data = || StoredBatch { transaction: Some((ProducerId(1), false)), ..batch(0, &["a"]) };
+        let marker = || StoredBatch {
+            transaction: Some((ProducerId(1), true)),
+            marks: 1,
+            records: Vec::new(),
+            ..batch(1, &["m"])
+        };
+        for (before, after, expected) in [
+            (vec![data(), marker()], vec![data(), marker()], None),
+            (
+                vec![data(), marker()],
+                vec![data(), until(marker(), 1_500)],
+                Some("has got a delete horizon, but must stay"),
+            ),
+            (vec![marker()], vec![until(marker(), 1_500)], None),
+            (vec![marker()], vec![marker()], Some("has got no delete horizon")),
+            (vec![until(marker(), 1_001)], vec![until(marker(), 1_001)], None),
+            (
+                vec![until(marker(), 1_000)],
+                vec![until(marker(), 1_000)],
+                Some("was kept beyond its delete horizon"),
+            ),
+        ] {
+            assert_eq!(wrong(before, &after), expected.map(|it| format!("the batch @1 {it}")));
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ use trial_model::{
     protocol::{Request, Response, api::zookeeper::ZooKeeperResponse},
     quorum::Quorum,
     time::Instant,
-    units::{NodeId, Offset, TopicPartition},
+    units::{GroupId, NodeId, Offset, TopicId, TopicPartition},
 };
 
 use super::{Finding, Inspect, Rest, declare};
@@ -24,7 +24,7 @@ use crate::judge::{
 
 declare! {
     safety(servers_do_their_duties, "WB-Duty").early();
-    about "Within the limits of its settings, a server removes lagging followers from the ISR, takes snapshots of the metadata, and removes the files of deleted segments. A broker sends its heartbeats by their interval, and one at once for a controlled shutdown. A ZooKeeper server without a leader disconnects its clients, and asks for votes.";
+    about "Within the limits of its settings, a server removes lagging followers from the ISR, takes snapshots of the metadata, and removes the files of deleted segments. A broker sends its heartbeats by their interval, and one at once for a controlled shutdown. Whatever waits in a broker has its timer or its request, and nothing is left of what has ended. A ZooKeeper server without a leader disconnects its clients, and asks for votes.";
     judged_by Inspect: ServersDoTheirDuties;
     leads_to [];
     relies_on Nothing;
@@ -47,7 +47,10 @@ impl Inspect for ServersDoTheirDuties {
             }
             _ => return None,
         };
-        Some(Box::new((OfKafka { most_bytes, interval, ..OfKafka::default() }, Heartbeats::default())))
+        Some(Box::new((
+            OfKafka { most_bytes, interval, ..OfKafka::default() },
+            (Heartbeats::default(), Audits::default()),
+        )))
     }
 }
 
@@ -223,6 +226,83 @@ impl Monitor for Heartbeats {
             return Err(undone(HEARTBEAT, "one is due, and it knows the controller"));
         }
         Ok(())
+    }
+}
+
+/// Compares the parts of a broker's state with each other, and with what it has just reported.
+#[derive(Default)]
+struct Audits {
+    /// The steps until the next audit.
+    steps: usize,
+    /// The topics that existed at the last audit, and in which its groups had offsets.
+    read: BTreeSet<TopicId>,
+}
+
+/// The audit of a replica costs much less than a step.
+const STEPS_PER_REPLICA: usize = 4;
+
+impl Monitor for Audits {
+    fn stepped(&mut self, step: &Step<'_>, _: &InFlight) -> Result<(), Breach> {
+        let Node::Broker(broker) = step.state else { return Ok(()) };
+        self.steps = self.steps.saturating_sub(1);
+        let log = |id| broker.replica(id).map(|it| &it.log);
+        for (later, event) in step.events.iter().rev().enumerate() {
+            match *event {
+                // Only a coordinator that sees the deletion of a topic deletes its offsets.
+                Event::CoordinatorLoaded { .. } | Event::MetadataApplied { from_snapshot: true, .. } => {
+                    self.read.clear()
+                }
+                Event::LogCleaning { partition, .. }
+                    if later == 0 && log(partition).is_some_and(|it| !it.is_cleaning()) =>
+                {
+                    return Err(undone("begin a cleaning", "it has reported one").in_partition(partition));
+                }
+                Event::LogStartMoved { partition, to, .. }
+                    if later == 0
+                        && log(partition).and_then(|it| it.segments().nth(1)).is_some_and(|it| it <= to) =>
+                {
+                    return Err(undone("delete a segment", format!("the log starts behind it, at @{to}"))
+                        .in_partition(partition));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn at_rest(&mut self, step: &Step<'_>, in_flight: &InFlight, rest: Rest<'_>) -> Result<(), Breach> {
+        let Node::Broker(broker) = step.state else { return Ok(()) };
+        if self.steps > 0 || !broker.is_serving() {
+            return Ok(());
+        }
+        self.steps = STEPS_PER_REPLICA * (broker.replicas().count() + 4);
+        let read = std::mem::take(&mut self.read);
+        for it in broker.coordinators().filter(|_| rest.are_disks_sound) {
+            let Some((groups, replica)) = it.state().zip(broker.replica(it.partition())) else { continue };
+            // The tombstones of a group must fit into one batch.
+            let room = replica.log.config().segment_bytes.min(replica.log.config().max_message_bytes.into());
+            let size = |group: &GroupId| {
+                groups
+                    .offsets(group)
+                    .map(|(it, _)| 100 + group.as_str().len() + it.topic.as_str().len())
+                    .sum::<usize>()
+            };
+            for group in groups.names().into_iter().filter(|it| size(it) as u64 <= room) {
+                for topic in groups.offsets(&group).filter_map(|(_, it)| it.topic) {
+                    if broker.image().topic(topic).is_some() {
+                        self.read.insert(topic);
+                    } else if read.contains(&topic) {
+                        return Err(
+                            undone("delete committed offsets", "their topic was deleted").in_group(&group)
+                        );
+                    }
+                }
+            }
+        }
+        let is_asked = |to, channel| {
+            in_flight.connections().iter().any(|(route, sent)| *route == (to, channel) && !sent.is_empty())
+        };
+        broker.audit(is_asked).map_err(|duty| undone(duty, "it has nothing else to do"))
     }
 }
 

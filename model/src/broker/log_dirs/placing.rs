@@ -12,6 +12,7 @@ use super::{LogDirs, UNAWAITED};
 use crate::{
     broker::{Broker, Timer},
     disk::{DiskId, DiskOp, DiskRequest, FileKind, FileName, Suffix},
+    duty::{Audit, duty},
     event::Event,
     flat::{FlatMap, FlatSet},
     java,
@@ -203,5 +204,30 @@ impl Broker {
             self.forward_own(now, Request::AssignReplicasToDirs(request));
         }
         self.set_timer(now, ASSIGN_BACKOFF, Timer::AssignDirectories);
+    }
+
+    pub(in crate::broker) fn audit_log_dirs(&self) -> Audit {
+        let Some(dirs) = self.log_dirs.as_ref().filter(|it| !it.may_differ) else { return Ok(()) };
+        duty!(
+            "know the directories of exactly its logs",
+            dirs.places.len() == self.replicas().count() + self.replicas.offline.len()
+        );
+        duty!(
+            "stop exactly the replicas of a failed directory",
+            dirs.places.iter().all(|(id, disk)| dirs.failed.contains(*disk) == self.replica(*id).is_none())
+        );
+        duty!("begin to move a log", dirs.wanted.keys().all(|id| self.replica(*id).is_none()));
+        duty!(
+            "tell the controller its directories",
+            self.has_timer(Timer::AssignDirectories) || self.unassigned().is_empty()
+        );
+        for (id, copy) in dirs.copies.iter().filter(|(_, it)| !it.is_fenced) {
+            duty!("end the move of a log", self.replica(*id).is_some() && !dirs.failed.contains(copy.to));
+            let is_throttled = self.has_timer(Timer::LogMove(*id));
+            let is_assigning = copy.stage == super::copy::Stage::Assigning
+                && self.metadata.image.directory(self.setup.id, *id) != Some(copy.to);
+            duty!("go on moving a log", copy.waits == is_throttled && (is_throttled || is_assigning));
+        }
+        Ok(())
     }
 }

@@ -31,6 +31,7 @@ use super::{
     replicas::Slot,
 };
 use crate::{
+    duty::{Audit, duty},
     flat::{FlatMap, FlatSet},
     group::{Coordinator, share::StateChange},
     machine::{Caller, ConnectionId, Effects},
@@ -212,6 +213,42 @@ impl Broker {
             Coordinator::answer(self, caller, response.refused(ErrorCode::NotCoordinator), effects);
         }
         self.continue_group_deletions(now, effects);
+    }
+
+    pub(super) fn audit_shares(&self) -> Audit {
+        let Shares { has_work: false, pending, led, ready, closed, changes, due, .. } = &*self.shares else {
+            return Ok(());
+        };
+        duty!("go on with share groups", ready.is_empty() && closed.is_empty() && changes.is_empty());
+        duty!("keep the timer of share groups", self.timers.get(&Timer::Shares) == due.next());
+        let timed = due.iter().map(|it| it.0).filter(|it| matches!(it, Due::Fetch(_))).cloned();
+        let reading = pending.iter().filter(|(_, it)| it.reads.is_some());
+        duty!(
+            "time exactly the ShareFetch requests that wait",
+            timed.eq(reading.map(|(id, _)| Due::Fetch(*id)))
+        );
+        for (key, it) in led {
+            let leads = self.replica(key.0).is_some_and(|it| it.leader().is_some());
+            duty!("drop a share partition", leads && it.failure.is_none());
+            duty!("end its read for a share partition", it.reading.is_none());
+            duty!(
+                "forget a ShareFetch that has ended",
+                it.waiting.iter().all(|id| due.get(&Due::Fetch(*id)).is_some())
+            );
+            let Some(records) = &it.records else { continue };
+            // The timer of records that were deleted may stay.
+            let timer = due.get(&Due::Lock(key.clone()));
+            duty!("time a lock", records.deadline().is_none_or(|end| timer.is_some_and(|at| at <= end)));
+            records.audit(|write| {
+                self.shares
+                    .persister
+                    .jobs()
+                    .any(|job| matches!(job, Job::Write { write: its, .. } if *its == write))
+            })?;
+        }
+        self.audit_share_sessions()?;
+        self.audit_persister()?;
+        self.audit_hosted::<ShareCoordinator>()
     }
 }
 

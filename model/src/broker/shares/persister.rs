@@ -11,6 +11,7 @@ use core::time::Duration;
 use super::{Due, offsets::Describing};
 use crate::{
     broker::{Broker, peers::Purpose},
+    duty::{Audit, duty},
     event::Event,
     flat::FlatMap,
     group::share::StateChange,
@@ -77,6 +78,13 @@ pub(super) struct Persister {
     in_flight: FlatMap<NodeId, Vec<Call>>,
     /// The calls in their back-off, by the number of their timer.
     resting: FlatMap<u64, Call>,
+}
+
+impl Persister {
+    /// The jobs that wait for answers.
+    pub(super) fn jobs(&self) -> impl Iterator<Item = &Job> {
+        self.jobs.values().map(|it| &it.0)
+    }
 }
 
 impl Broker {
@@ -249,5 +257,22 @@ impl Broker {
             Job::Change(change) => self.on_state_changed(now, change, &answers, effects),
             Job::Describe(describing) => self.on_offsets_answered(now, describing, answers, effects),
         }
+    }
+
+    pub(super) fn audit_persister(&self) -> Audit {
+        let Persister { jobs, queued, in_flight, resting } = &self.shares.persister;
+        let calls = queued.values().flatten().chain(in_flight.values().flatten()).chain(resting.values());
+        duty!(
+            "keep its calls to share coordinators",
+            calls.count() == jobs.values().map(|it| it.2).sum::<usize>()
+        );
+        let sent = self.peers.in_flight().filter(|it| matches!(it.1, Purpose::Share)).count();
+        let wait_in_turn = queued.iter().all(|(to, calls)| calls.is_empty() || in_flight.contains_key(to));
+        duty!("call a share coordinator", sent == in_flight.len() && wait_in_turn);
+        duty!(
+            "retry a call to a share coordinator",
+            resting.keys().all(|it| self.shares.due.get(&Due::Retry(*it)).is_some())
+        );
+        Ok(())
     }
 }

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use super::{Due, is_member_id};
 use crate::{
     broker::Broker,
+    duty::{Audit, duty},
     flat::{FlatMap, FlatSet},
     machine::{Caller, ConnectionId, Effects},
     protocol::{
@@ -274,6 +275,26 @@ impl Broker {
         {
             self.release_records(now, &(partition, key.0.clone()), &key.1, effects);
         }
+    }
+
+    pub(super) fn audit_share_sessions(&self) -> Audit {
+        let shares = &self.shares;
+        duty!(
+            "know the connection of a share session",
+            shares.sessions.values().all(|it| shares.opened.contains_key(&it.connection))
+        );
+        duty!(
+            "end a share session with its connection",
+            shares.opened.keys().chain(shares.pending.keys()).all(|id| self.connections.is_open(*id))
+        );
+        for it in shares.pending.values() {
+            let writes = shares.persister.jobs().filter(
+                |job| matches!(job, super::Job::Write { waiting, .. } if *waiting == Some(it.caller)),
+            );
+            duty!("wait exactly for the writes of acknowledgements", writes.count() == it.writes);
+            duty!("respond to a member of a share group", it.writes > 0 || it.reads.is_some());
+        }
+        Ok(())
     }
 }
 

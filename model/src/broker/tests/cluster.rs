@@ -45,7 +45,7 @@ pub struct Cluster {
     pub now: u64,
     seq: u64,
     agenda: BTreeMap<(u64, u64), (NodeId, u32, Input)>,
-    nodes: BTreeMap<NodeId, Node>,
+    pub nodes: BTreeMap<NodeId, Node>,
     roles: BTreeMap<NodeId, Role>,
     lives: BTreeMap<NodeId, u32>,
     pub disks: BTreeMap<NodeId, TestDisk>,

@@ -65,6 +65,29 @@ fn one_broker_appends_and_serves_records() {
 }
 
 #[test]
+fn an_audit_finds_parts_that_do_not_fit() {
+    use super::{Broker, Timer};
+    let mut cluster = three_brokers();
+    cluster.create("orders", &[&[1, 2], &[2, 1]], &[]);
+    cluster.run(1_230);
+    let crate::node::Node::Broker(broker) = &cluster.nodes[&B1] else { panic!("it is a broker") };
+    assert_eq!(broker.audit(|_, _| true), Ok(()));
+    assert_eq!(broker.audit(|to, _| to != B2), Err("give up a request that has ended"));
+    let changes: [(fn(&mut Broker), &str); 5] = [
+        (|it| _ = it.timers.cancel(&Timer::Retention), "schedule its regular tasks"),
+        (|it| it.replicas = Default::default(), "cancel the timers of a removed replica"),
+        (|it| it.sessions = Default::default(), "forget a former reader"),
+        (|it| _ = it.fetchers.pop_due(crate::time::Instant::FOREVER), "go on fetching"),
+        (|it| it.producer_ids.requested(it.correlation), "keep track of its request for producer ids"),
+    ];
+    for (change, duty) in changes {
+        let mut changed = Broker::clone(broker);
+        change(&mut changed);
+        assert_eq!(changed.audit(|_, _| true), Err(duty));
+    }
+}
+
+#[test]
 fn acks_all_waits_for_the_whole_isr() {
     let mut cluster = three_brokers();
     let partition = TopicPartition::new(cluster.create("orders", &[&[1, 2, 3]], &[]), 0);

@@ -28,6 +28,7 @@ pub(super) use self::{
 };
 use super::{Broker, hosting::Hosted, replicas::Slot};
 use crate::{
+    duty::{Audit, duty},
     flat::{FlatMap, FlatSet},
     machine::{Caller, Effects},
     time::{Instant, Now},
@@ -89,5 +90,33 @@ impl Broker {
             return self.send_markers(now, effects);
         }
         true
+    }
+
+    pub(super) fn audit_transactions(&self) -> Audit {
+        use super::{Timer, peers::Purpose};
+        let Transactions { marking_at, marks_again_at, marking, verifying, held, .. } = &self.transactions;
+        let mut marked: Vec<NodeId> =
+            self.peers.in_flight().filter(|it| matches!(it.1, Purpose::Markers(_))).map(|it| it.0).collect();
+        marked.sort_unstable();
+        duty!("send a broker one request with markers at a time", marked == marking_at.as_slice());
+        let timed = |is_it: fn(&Timer) -> bool| self.timers.iter().map(|it| *it.0).filter(is_it);
+        duty!(
+            "time the back-off of markers",
+            timed(|it| matches!(it, Timer::Markers(_)))
+                .eq(marks_again_at.keys().map(|to| Timer::Markers(*to)))
+        );
+        duty!(
+            "time exactly the uncommitted markers",
+            timed(|it| matches!(it, Timer::Marking(_))).eq(marking.keys().map(|it| Timer::Marking(*it)))
+        );
+        let sent = self.peers.in_flight().filter(|it| matches!(it.1, Purpose::Verification(_))).count();
+        let resting = timed(|it| matches!(it, Timer::Verification(_))).count();
+        duty!("go on with a verification", verifying.len() == sent + resting + held.len());
+        duty!(
+            "send a verification",
+            held.iter().all(|it| self.peers.verifications_at(it.coordinator).next().is_some())
+        );
+        self.transactions.iter().try_for_each(TransactionCoordinator::audit)?;
+        self.audit_hosted::<TransactionCoordinator>()
     }
 }

@@ -44,7 +44,7 @@ use crate::{
 pub struct ShareGroup {
     epoch: Option<GroupEpoch>,
     target_epoch: Option<TargetEpoch>,
-    members: FlatMap<MemberId, ShareMember>,
+    pub(super) members: FlatMap<MemberId, ShareMember>,
     targets: FlatMap<MemberId, FlatSet<TopicPartition>>,
     current: FlatMap<MemberId, ShareAssignment>,
     partitions: Option<StatePartitions>,
