@@ -15,6 +15,7 @@ mod moving;
 mod planner;
 mod log_dirs;
 mod voters;
+mod invariants;
 
 use alloc::{format, vec};
 use core::time::Duration;

@@ -923,6 +923,9 @@ museum! {
     /// A mutant: a producer does not wait for more records.
     LingerIgnored = "linger-ignored", "none: a mutant", "batches_leave_on_time",
         "brokers get many small batches";
+    /// A mutant: a producer does not note when it has last sent to a topic.
+    UsedTopicCountsAsIdle = "used-topic-counts-as-idle", "none: a mutant", "client_state_is_valid",
+        "it stops refreshing the metadata of a topic in use";
     /// A mutant: ZooKeeper's leader pings its followers once in two ticks.
     ZooKeeperPingsLate = "zookeeper-pings-late", "none: a mutant", "zookeeper_keeps_in_touch",
         "it hears late of the sessions at its followers";

@@ -21,8 +21,8 @@ KINDS = {
     "field": "a field is not saved",
     "return": "a function returns early",
 }
-# Files that no node runs, or that only describe events and planted bugs.
-NO_NODE = re.compile(r"(^|/)(\w*tests?|testing|fixture|properties|scripted|event|museum|printable)(/|\.rs$)")
+# Files that no node runs, or that only describe events, invariants and planted bugs.
+NO_NODE = re.compile(r"(^|/)(\w*tests?|testing|fixture|properties|scripted|event|museum|printable|invariants)(/|\.rs$)")
 
 
 @dataclass(frozen=True)

@@ -91,33 +91,33 @@ pub fn is_internal(name: &TopicName) -> bool {
 #[derive(Clone, Debug)]
 pub struct ClusterView {
     bootstrap: NodeSet,
-    brokers: NodeSet,
-    topics: Vec<TopicView>,
+    pub(super) brokers: NodeSet,
+    pub(super) topics: Vec<TopicView>,
     by_name: FlatMap<TopicName, TopicIndex>,
-    by_id: FlatMap<TopicId, TopicIndex>,
+    pub(super) by_id: FlatMap<TopicId, TopicIndex>,
     /// The subscribed pattern. The client needs the metadata of all topics that match it.
-    pattern: Option<Pattern>,
+    pub(super) pattern: Option<Pattern>,
     /// True while a request for all topics is in flight.
     requests_all: bool,
     /// True once a response has listed all topics since the pattern was set.
-    all_listed: bool,
+    pub(super) all_listed: bool,
     /// An update is needed as soon as the back-off allows.
-    update_wanted: bool,
+    pub(super) update_wanted: bool,
     /// A topic was added after the last request was sent.
-    topics_added: bool,
+    pub(super) topics_added: bool,
     /// A request is in flight.
-    in_flight: bool,
+    pub(super) in_flight: bool,
     /// No request is sent before this time.
     not_before: Instant,
     /// The metadata counts as old from this time on.
-    expires_at: Instant,
+    pub(super) expires_at: Instant,
     /// The number of failed requests in a row.
-    failures: u32,
+    pub(super) failures: u32,
     /// The number of responses in a row that changed nothing.
     unchanged: u32,
     /// Whether brokers may create the missing topics that the client asks for.
     creates_topics: bool,
-    max_age: Duration,
+    pub(super) max_age: Duration,
     backoff: Backoff,
     museum: Museum,
 }

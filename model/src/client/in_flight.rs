@@ -22,9 +22,9 @@ use crate::{
 /// The connections of a client. Each request in flight has a `T`, which says what the request is for.
 #[derive(Clone, Debug)]
 pub struct InFlight<T> {
-    peers: FlatMap<NodeId, Connection<T>>,
+    pub(super) peers: FlatMap<NodeId, Connection<T>>,
     /// The requests in the order of their timeouts. Answered requests are removed when they reach the front.
-    timeouts: VecDeque<(Instant, NodeId, CorrelationId)>,
+    pub(super) timeouts: VecDeque<(Instant, NodeId, CorrelationId)>,
     next: CorrelationId,
     channel: Channel,
     timeout: Duration,
@@ -35,13 +35,13 @@ pub struct InFlight<T> {
 }
 
 #[derive(Clone, Debug)]
-struct Connection<T> {
+pub(super) struct Connection<T> {
     /// The requests in flight, the oldest first.
-    waiting: VecDeque<(CorrelationId, T)>,
+    pub waiting: VecDeque<(CorrelationId, T)>,
     /// True if a response has arrived on the current connection.
-    has_responded: bool,
+    pub has_responded: bool,
     /// The number of broken connections in a row.
-    failures: u32,
+    pub failures: u32,
     /// When the back-off after the last broken connection ends.
     rests_until: Instant,
     /// When the throttle time of the last responses ends.

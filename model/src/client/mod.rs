@@ -9,6 +9,7 @@ pub mod backoff;
 pub mod in_flight;
 pub mod pattern;
 pub mod cluster_view;
+pub mod invariants;
 #[cfg(test)]
 pub(crate) mod scripted;
 

@@ -23,7 +23,7 @@ use crate::{
 
 /// What the application is doing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum ApplicationState {
+pub(super) enum ApplicationState {
     /// The application polls and gets records as they arrive.
     #[default]
     Polling,
@@ -38,7 +38,7 @@ enum ApplicationState {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum NextStep {
+pub(super) enum NextStep {
     Process,
     Poll,
     Leave,
@@ -49,22 +49,22 @@ enum NextStep {
 pub(super) struct PollLoop {
     /// How long the application takes per record, and when it commits.
     pub application: ApplicationBehaviour,
-    state: ApplicationState,
+    pub state: ApplicationState,
     /// The end of the application's last poll. `max.poll.interval.ms` counts from here. Not used during a
     /// poll.
     pub polled_at: Instant,
     /// True if the application has started a poll that the consumer has not handled yet.
     pub polls_again: bool,
     /// The partitions and offset ranges of the records that the application is processing.
-    given: Vec<(TopicPartition, Offset, Offset)>,
-    records: u32,
+    pub given: Vec<(TopicPartition, Offset, Offset)>,
+    pub records: u32,
     /// How long to pause after these records.
     pause_after: Duration,
     /// A commit that the scenario has requested while the application was busy. `true` if the application has
     /// to wait for the response.
-    commits: Option<bool>,
+    pub commits: Option<bool>,
     /// True if the application does something else before its next poll.
-    leaves: bool,
+    pub leaves: bool,
 }
 
 impl PollLoop {

@@ -37,17 +37,17 @@ type CommitOffsets = Vec<(NamedPartition, TopicPartition, CommittedOffset)>;
 pub(super) struct PendingCommit {
     offsets: CommitOffsets,
     /// The reason for the commit. It decides how long to try.
-    why: CommitReason,
+    pub why: CommitReason,
     /// Whether the consumer was a member when it asked for this commit. If it has unsubscribed since, the
     /// commit fails.
-    as_member: bool,
+    pub as_member: bool,
     /// When to stop trying. `None`: only one attempt.
-    gives_up_at: Option<Instant>,
-    failures: u32,
-    retry_at: Instant,
+    pub gives_up_at: Option<Instant>,
+    pub failures: u32,
+    pub retry_at: Instant,
     /// The member id and generation that it was last sent with.
-    member: MemberId,
-    generation: i32,
+    pub member: MemberId,
+    pub generation: i32,
 }
 
 impl PendingCommit {

@@ -39,6 +39,7 @@ mod stalled;
 pub mod classic;
 mod modern;
 mod zookeeper;
+mod invariants;
 
 pub use self::classic::{assignor, protocol};
 pub(crate) use self::processing::EndAnswer;

@@ -29,25 +29,25 @@ const NAMED: usize = 80;
 
 /// A partition of the source that the mirror knows.
 #[derive(Clone, Debug, Default)]
-struct Progress {
+pub(super) struct Progress {
     /// The topic of its copies. `None` while it is not read.
     target: Option<TopicName>,
     /// The copies of all records before this offset are acknowledged.
     copied: Option<Offset>,
     /// Whether a copy was acknowledged since `copied` was stored. After a truncation of the source, `copied` may be the same.
-    is_unstored: bool,
+    pub is_unstored: bool,
     /// The records behind `copied` by the numbers of their copies, and whether each is acknowledged.
     sent: BTreeMap<RecordTag, (Offset, bool)>,
-    syncs: SyncWriter,
+    pub syncs: SyncWriter,
 }
 
 /// What the mirror copies, and how far it is.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Copying {
-    partitions: FlatMap<NamedPartition, Progress>,
+    pub partitions: FlatMap<NamedPartition, Progress>,
     /// The copies without an outcome: the partition in the source, and their size.
-    unacked: BTreeMap<RecordTag, (NamedPartition, u64)>,
-    unacked_bytes: u64,
+    pub unacked: BTreeMap<RecordTag, (NamedPartition, u64)>,
+    pub unacked_bytes: u64,
     /// Whether the consumer is paused, because the producer's buffer is full.
     is_paused: bool,
     /// Whether the mirror copies no more: it shuts down, or a copy was refused.

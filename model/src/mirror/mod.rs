@@ -14,6 +14,7 @@ pub mod naming;
 mod topics;
 mod copying;
 mod syncs;
+mod invariants;
 mod groups;
 mod notes;
 mod side;

@@ -15,13 +15,13 @@ use crate::{
 /// Decides which copies of one partition get a sync, as Kafka's `OffsetSyncWriter`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncWriter {
-    previous: Option<OffsetPair>,
+    pub previous: Option<OffsetPair>,
     /// The offset in the target of the last sync that was due.
-    synced: Offset,
+    pub synced: Offset,
     /// The sync that is to be written as soon as possible.
     pub due: Option<OffsetPair>,
     /// The newest copy, if it has no sync. It gets one when the mirror stores its offsets.
-    delayed: Option<OffsetPair>,
+    pub delayed: Option<OffsetPair>,
 }
 
 impl SyncWriter {

@@ -11,6 +11,7 @@
 //! With a store, the processor counts the records of each key (`store`).
 
 mod store;
+mod invariants;
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;

@@ -64,7 +64,7 @@ pub struct ProducerBatch {
     /// The tags of the records, in order.
     pub tags: SmallVec<[RecordTag; 2]>,
     /// The bytes of `buffer.memory` that it occupies.
-    reserved: u64,
+    pub(super) reserved: u64,
     /// The number of failed attempts.
     pub attempts: u32,
     /// The error of the last failed attempt.
@@ -174,7 +174,7 @@ pub struct Queue {
     pub on_wire: u32,
     /// The sequence numbers of the partition.
     pub sequences: Sequences,
-    state: QueueState,
+    pub(super) state: QueueState,
 }
 
 /// All queues and batches.
@@ -185,17 +185,17 @@ pub struct Accumulator {
     /// The queue of each topic and partition.
     by_topic: Vec<Vec<Option<QueueIndex>>>,
     /// All batches without an outcome, waiting or in flight.
-    batches: FlatMap<BatchId, Box<ProducerBatch>>,
+    pub(super) batches: FlatMap<BatchId, Box<ProducerBatch>>,
     batches_made: u64,
     /// The bytes of `buffer.memory` in use.
-    reserved: u64,
+    pub(super) reserved: u64,
     /// The queues in state `WaitingUntil`, in order.
-    waiting_until: FlatSet<(Instant, QueueIndex)>,
+    pub(super) waiting_until: FlatSet<(Instant, QueueIndex)>,
     /// The queues in state `Ready`, by leader. May contain queues whose state has changed since.
     ready: FlatMap<NodeId, VecDeque<QueueIndex>>,
     /// The brokers that have queues in `ready`.
     ready_brokers: Vec<NodeId>,
-    leaderless: FlatSet<QueueIndex>,
+    pub(super) leaderless: FlatSet<QueueIndex>,
     /// Whether the batches belong to transactions.
     transactional: bool,
 }

@@ -55,7 +55,7 @@ pub struct Sequences {
     /// The producer id and producer epoch of the present numbers. `None` before the first batch.
     identity: Option<ProducerIdAndEpoch>,
     /// The sequence number of the next record.
-    next: Sequence,
+    pub(super) next: Sequence,
     /// The highest sequence number that was acknowledged.
     last_acked: Option<Sequence>,
     /// The numbered batches without an outcome, in the order of their numbers.
@@ -63,7 +63,7 @@ pub struct Sequences {
     /// A batch was given up with its outcome unknown. No new batch is numbered until `resolve` has decided.
     unresolved: bool,
     /// The end of the last batch that was given up with its outcome unknown.
-    given_up: Option<Sequence>,
+    pub(super) given_up: Option<Sequence>,
     /// The error because of which the numbering must restart.
     restarting: Option<ErrorCode>,
 }

@@ -12,6 +12,7 @@ mod sender;
 mod outcome;
 mod transactions;
 mod stalled;
+mod invariants;
 
 use alloc::{collections::VecDeque, format, vec::Vec};
 
@@ -227,7 +228,10 @@ impl Producer {
         let partitions = self.view.view(topic).partitions();
         let adapts = self.config.partitioner_adaptive_partitioning_enable;
         let produced = &mut self.topics[topic.0];
-        produced.last_send = now.monotonic;
+        // BUG(used-topic-counts-as-idle, none: a mutant): does not note the time of the send.
+        if !self.museum.has(Bug::UsedTopicCountsAsIdle) {
+            produced.last_send = now.monotonic;
+        }
         let chosen = record.partition.or_else(|| {
             let (by, key) = (self.config.partitioner, record.key.as_deref());
             let queues = || self.accumulator.waiting_batches(topic, partitions.len()).filter(|_| adapts);

@@ -37,7 +37,7 @@ pub fn partition_of_key(key: &[u8], partitions: u32) -> u32 {
 #[derive(Clone, Debug, Default)]
 pub struct TopicPartitioner {
     sticky: Option<u32>,
-    bytes: u64,
+    pub(super) bytes: u64,
     turn: u32,
 }
 

@@ -56,7 +56,7 @@ impl Producer {
     }
 
     /// The state of a queue, and its next batch if there is one that can be sent.
-    fn queue_state(&self, now: Instant, at: QueueIndex) -> (QueueState, Option<BatchId>) {
+    pub(super) fn queue_state(&self, now: Instant, at: QueueIndex) -> (QueueState, Option<BatchId>) {
         let queue = self.accumulator.queue(at);
         // With `max.in.flight.requests.per.connection=1`, only one batch of a partition is in flight, on any
         // connection. Limiting each connection is not enough, because after a change of leader the next

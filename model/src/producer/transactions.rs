@@ -15,6 +15,7 @@ mod blocking;
 mod level;
 mod offsets;
 mod requests;
+mod invariants;
 
 use alloc::collections::VecDeque;
 use core::time::Duration;

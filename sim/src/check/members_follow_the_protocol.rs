@@ -5,8 +5,11 @@
 use std::{collections::BTreeMap, mem, time::Duration};
 
 use trial_model::{
-    config::{ConsumerConfig, GroupProtocolChoice},
-    consumer::protocol::{Assignment, Subscription},
+    config::{Assignor, ConfigValue, ConsumerConfig, GroupProtocolChoice},
+    consumer::{
+        assignor::AssignorMember,
+        protocol::{Assignment, Subscription},
+    },
     event::{CommitReason, Event, EventKind, MembershipEnd},
     machine::{
         Channel, Input, Outgoing,
@@ -14,7 +17,7 @@ use trial_model::{
     },
     node::Role,
     protocol::{
-        ApiKey, ErrorCode, Request, Response, TopicName, api::sync_group::SyncGroupRequest,
+        ApiKey, ErrorCode, NamedPartition, Request, Response, TopicName, api::sync_group::SyncGroupRequest,
         metadata::MetadataResponse,
     },
     time::Instant,
@@ -269,6 +272,8 @@ struct Rebalances {
     is_joining: bool,
     /// Whether all members of the generation read the same topics.
     is_uniform: bool,
+    /// The members of the generation, if it leads them with a sticky assignor.
+    sticky: Vec<AssignorMember>,
 }
 
 impl Rebalances {
@@ -307,6 +312,21 @@ fn is_even(request: &SyncGroupRequest) -> bool {
     }
 }
 
+/// No member gets more than its part, and none swaps a partition for another, unless racks ask for it. The members read the
+/// same topics, and `shares` has their order.
+fn is_sticky(members: &[AssignorMember], shares: &[Vec<NamedPartition>]) -> bool {
+    let mut claims: BTreeMap<&NamedPartition, usize> = shares.iter().flatten().map(|it| (it, 0)).collect();
+    let last: BTreeMap<_, _> = claims.keys().map(|it| (it.topic.clone(), it.partition)).collect();
+    members.iter().flat_map(|it| &it.owned).for_each(|it| *claims.entry(it).or_default() += 1);
+    let can_keep = |it: &NamedPartition| claims[it] == 1 && last.get(&it.topic) >= Some(&it.partition);
+    let has_racks = members.iter().any(|it| it.rack.is_some());
+    members.iter().zip(shares).all(|(member, share)| {
+        let swaps = member.owned.iter().any(|it| can_keep(it) && !share.contains(it))
+            && share.iter().any(|it| !member.owned.contains(it));
+        share.len() <= claims.len().div_ceil(members.len()) && (has_racks || !swaps)
+    })
+}
+
 impl Monitor for Rebalances {
     fn takes(&mut self, _: Instant, input: &Input, answered: Option<Sent>) {
         if let Input::Told(command) = input
@@ -327,6 +347,10 @@ impl Monitor for Rebalances {
                     .map(|it| Subscription::decode(&it.metadata).map(|it| it.topics))
                     .collect();
                 self.is_uniform = topics.windows(2).all(|two| two[0] == two[1]);
+                let how = it.protocol.as_deref().and_then(Assignor::parse);
+                let how = how.filter(|it| matches!(it, Assignor::Sticky | Assignor::CooperativeSticky));
+                self.sticky =
+                    it.members.iter().filter_map(|it| Some(AssignorMember::from_joined(it, how?))).collect();
             }
             _ => {}
         }
@@ -352,7 +376,14 @@ impl Monitor for Rebalances {
                     (self.is_joining, self.has_cause) = (true, false);
                 }
                 Request::SyncGroup(it) => {
-                    demand(!self.is_uniform || is_even(it), REBALANCE, "it assigns the partitions unevenly")?
+                    demand(!self.is_uniform || is_even(it), REBALANCE, "it assigns the partitions unevenly")?;
+                    let shares = it.assignments.iter().filter_map(|it| Assignment::decode(&it.1));
+                    let shares: Vec<_> = shares.map(|it| it.partitions).collect();
+                    demand(
+                        !self.is_uniform || is_sticky(&self.sticky, &shares),
+                        REBALANCE,
+                        "it moves too many or too few partitions",
+                    )?;
                 }
                 _ => {}
             }
@@ -537,5 +568,24 @@ mod tests {
             [45_000, 44_000].map(|it| after(None, None).wait(it).disconnects().breach()),
             [None, Some(COORDINATOR)]
         );
+    }
+
+    #[test]
+    fn a_sticky_assignor_moves_only_what_the_balance_needs() {
+        let named = |all: &[u32]| -> Vec<_> {
+            all.iter().map(|it| NamedPartition { topic: "orders".into(), partition: *it }).collect()
+        };
+        let member = |owned: &[u32]| AssignorMember {
+            id: MemberId::default(),
+            instance: None,
+            topics: vec!["orders".into()],
+            owned: named(owned),
+            generation: 1,
+            rack: None,
+        };
+        let members = [member(&[0, 1, 2]), member(&[3])];
+        let accepts = |first: &[u32], second: &[u32]| is_sticky(&members, &[named(first), named(second)]);
+        assert!(accepts(&[0, 1], &[2, 3]) && accepts(&[0, 1], &[3]));
+        assert!(!accepts(&[0, 1, 2], &[3]) && !accepts(&[0, 3], &[1, 2]));
     }
 }

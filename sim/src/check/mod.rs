@@ -168,6 +168,7 @@ mod group_state_is_valid;
 mod members_expire_on_time;
 mod members_follow_the_protocol;
 mod batches_leave_on_time;
+mod client_state_is_valid;
 mod zookeeper_keeps_in_touch;
 pub(crate) mod mirror_keeps_up;
 
@@ -427,6 +428,7 @@ checks! {
     members_expire_on_time
     members_follow_the_protocol
     batches_leave_on_time
+    client_state_is_valid
     zookeeper_keeps_in_touch
     programs_can_run
     programs_do_not_fail

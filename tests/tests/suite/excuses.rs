@@ -48,7 +48,10 @@ fn a_throttled_move_hides_no_bug_that_keeps_another_topic_from_recovering() {
     let mut caught = 0;
     for bug in Bug::ALL.iter().filter(is_liveness).step_by(searched(9, 1) as usize) {
         let file = root().join(format!("scenarios/museum/{}.scenario.json", BugName(*bug)));
-        let fails = |throttle| Some(!planted(&beside_a_move(&load(&file), throttle)?, *bug).kept());
+        let fails = |throttle| {
+            let run = planted(&beside_a_move(&load(&file), throttle)?, *bug);
+            Some(run.violations.iter().any(|it| !it.is_early()))
+        };
         if file.is_file() && fails(None) == Some(true) {
             assert_eq!(fails(Some("1kB/s")), Some(true), "{}", BugName(*bug));
             caught += 1;

@@ -62,24 +62,24 @@ pub(super) struct ModernMembership {
     /// The member id. It stays the same until the process ends.
     id: MemberId,
     /// The latest assignment from the coordinator.
-    target: FlatSet<TopicPartition>,
+    pub target: FlatSet<TopicPartition>,
     /// The partitions that it owns.
-    owned: FlatMap<TopicPartition, NamedPartition>,
+    pub owned: FlatMap<TopicPartition, NamedPartition>,
     /// The change of the owned partitions that is under way.
-    reconciliation: Option<Reconciliation>,
+    pub reconciliation: Option<Reconciliation>,
     /// True if the application has been told its partitions since the member joined.
-    told: bool,
+    pub told: bool,
     /// True if the topics of the current subscription are known. A pattern needs metadata first.
     knows_topics: bool,
     /// The subscription and the owned partitions that the coordinator knows. `None` after a failure: the next
     /// heartbeat then contains everything.
-    sent_topics: Option<Vec<TopicName>>,
-    sent_owned: Option<FlatSet<TopicPartition>>,
+    pub sent_topics: Option<Vec<TopicName>>,
+    pub sent_owned: Option<FlatSet<TopicPartition>>,
     /// The number of the membership. Responses to heartbeats of earlier memberships are ignored.
-    attempt: u64,
+    pub attempt: u64,
     /// The heartbeat interval, as the coordinator sets it.
-    interval: Duration,
-    retry_at: Instant,
+    pub interval: Duration,
+    pub retry_at: Instant,
 }
 
 impl ModernMembership {

@@ -23,16 +23,16 @@ use crate::{
 /// A call that has not returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct BlockingCall {
-    call: TransactionCall,
+    pub call: TransactionCall,
     /// The number of the transaction.
     nth: u64,
     /// When the call began.
-    since: Instant,
+    pub since: Instant,
 }
 
 impl Transactions {
     /// The call that the application waits for.
-    fn awaited_call(&self) -> Option<TransactionCall> {
+    pub(super) fn awaited_call(&self) -> Option<TransactionCall> {
         match self.state {
             // The end of a transaction may include a new producer epoch: then the call returns after InitProducerId.
             TransactionState::Initializing => {

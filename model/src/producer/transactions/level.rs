@@ -22,9 +22,9 @@ use crate::{
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ClusterLevel {
     /// The newest level, and the offset of the metadata that it comes from.
-    newest: Option<(Offset, TransactionVersion)>,
+    pub newest: Option<(Offset, TransactionVersion)>,
     /// The offset of the metadata that the producer has looked at last.
-    seen: Option<Offset>,
+    pub seen: Option<Offset>,
 }
 
 impl Transactions {

@@ -39,7 +39,7 @@ pub(in crate::producer) enum TransactionRequest {
 
 impl Transactions {
     /// The next request. `flushed` says that every batch has an outcome: only then the transaction may end.
-    fn next(&self, flushed: bool) -> Option<TransactionRequest> {
+    pub(super) fn next(&self, flushed: bool) -> Option<TransactionRequest> {
         match self.state {
             TransactionState::Initializing => Some(TransactionRequest::InitProducerId),
             TransactionState::Open | TransactionState::Ending(TransactionResult::Commit) if self.goes_on => {
