@@ -40,7 +40,7 @@ impl Image {
     }
 
     /// The records of the cluster's settings, features and quotas.
-    pub(crate) fn settings(&self) -> Vec<Record> {
+    pub fn settings(&self) -> Vec<Record> {
         let mut records = self.cluster_records();
         for (entity, limits) in self.quotas().entities() {
             records.extend(quotas::records(entity, &limits));

@@ -45,6 +45,11 @@ impl Quorum {
         !self.waits_for_disk()
     }
 
+    /// Whether it has started, and no message waits for its disk. For checks.
+    pub fn is_settled(&self) -> bool {
+        self.is_loaded() && !self.waits_for_disk()
+    }
+
     fn waits_for_disk(&self) -> bool {
         self.state_file.is_busy()
             || self.flushing.is_some()

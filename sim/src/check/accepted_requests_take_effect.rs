@@ -161,6 +161,9 @@ fn accepted<'a, Part, Key, Done, Error>(
 /// What the metadata lacks.
 fn in_metadata(image: &Image, answer: Answer<'_>) -> Option<String> {
     match (answer.request, answer.response) {
+        (Request::CreateTopics(it), Response::CreateTopics(done)) if done.topics.is_empty() => {
+            Some(format!("there is no result for {}", it.topics.first()?.name))
+        }
         (Request::CreateTopics(it), Response::CreateTopics(done)) if !it.validate_only.0 => {
             accepted(&it.topics, &done.topics, |new, name| new.name == *name).find_map(|new| {
                 let is_there =

@@ -18,13 +18,13 @@ use trial_model::{
 
 use super::{Finding, Inspect, Rest, declare};
 use crate::judge::{
-    monitor::{Breach, InFlight, Monitor, Process, ROUNDING, Sent, Step},
+    monitor::{Breach, InFlight, Monitor, Process, ROUNDING, Sent, Step, control_plane::with_control_plane},
     overdue::Overdue,
 };
 
 declare! {
     safety(servers_do_their_duties, "WB-Duty").early();
-    about "Within the limits of its settings, a server removes lagging followers from the ISR, takes snapshots of the metadata, and removes the files of deleted segments. A broker sends its heartbeats by their interval, and one at once for a controlled shutdown. Whatever waits in a broker has its timer or its request, and nothing is left of what has ended. A ZooKeeper server without a leader disconnects its clients, and asks for votes.";
+    about "Within the limits of its settings, a server removes lagging followers from the ISR, takes snapshots of the metadata, and removes the files of deleted segments. A broker sends its heartbeats by their interval, and one at once for a controlled shutdown. Whatever waits in a broker has its timer or its request, and nothing is left of what has ended. A ZooKeeper server without a leader disconnects its clients, and asks for votes. Controllers, the metadata quorum and ZooKeeper follow their protocols for elections, fetches, broker sessions and the spread of metadata.";
     judged_by Inspect: ServersDoTheirDuties;
     leads_to [];
     relies_on Nothing;
@@ -43,14 +43,20 @@ impl Inspect for ServersDoTheirDuties {
                 (it.metadata_log_max_record_bytes_between_snapshots, it.metadata_log_max_snapshot_interval_ms)
             }
             Role::ZooKeeper(_) => {
-                return Some(Box::new(OfZooKeeper { voters: process.voters, clients: BTreeSet::new() }));
+                return Some(with_control_plane(
+                    process,
+                    OfZooKeeper { voters: process.voters, clients: BTreeSet::new() },
+                ));
             }
             _ => return None,
         };
-        Some(Box::new((
-            OfKafka { most_bytes, interval, ..OfKafka::default() },
-            (Heartbeats::default(), Audits::default()),
-        )))
+        Some(with_control_plane(
+            process,
+            (
+                OfKafka { most_bytes, interval, ..OfKafka::default() },
+                (Heartbeats::default(), Audits::default()),
+            ),
+        ))
     }
 }
 

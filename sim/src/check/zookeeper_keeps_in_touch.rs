@@ -17,7 +17,9 @@ use trial_model::{
         Request, Response,
         api::{
             zab::{ZabRequest, ZabResponse},
-            zookeeper::{KeeperError, Operation, SessionId, ZooKeeperRequest, ZooKeeperResponse, Zxid},
+            zookeeper::{
+                KeeperError, Operation, SessionId, WatchKind, ZooKeeperRequest, ZooKeeperResponse, Zxid,
+            },
         },
     },
     time::Instant,
@@ -288,6 +290,8 @@ struct Client {
     /// The session timeout, while the session works on this connection.
     timeout: Option<Duration>,
     seen: Zxid,
+    /// The watches of the session that have not fired.
+    watches: BTreeSet<(WatchKind, String)>,
     heard_at: Instant,
     sent_at: Instant,
     is_closing: bool,
@@ -311,6 +315,7 @@ impl Monitor for Client {
                 match &**response {
                     Response::ZooKeeper(ZooKeeperResponse::Connected(granted)) => {
                         (self.session, self.timeout) = granted.unzip();
+                        self.watches.retain(|_| granted.is_some());
                         (self.sent_at, self.seen) = (now, granted.map_or(Zxid(0), |_| self.seen));
                     }
                     Response::ZooKeeper(ZooKeeperResponse::Done(it))
@@ -333,7 +338,13 @@ impl Monitor for Client {
     fn stepped(&mut self, step: &Step<'_>, _: &InFlight) -> Result<(), Breach> {
         for event in step.events {
             match event {
-                Event::ZooKeeperAnswered { call, .. } => self.seen = self.seen.max(call.zxid),
+                Event::ZooKeeperAnswered { call, watch } => {
+                    self.seen = self.seen.max(call.zxid);
+                    self.watches.extend(watch.map(|kind| (kind, call.path.clone())));
+                }
+                Event::ZooKeeperWatchFired { what, path } => {
+                    self.watches.retain(|it| it.1 != *path || !what.fires().contains(&it.0))
+                }
                 Event::Halted { .. } | Event::BrokerStateChanged { state: BrokerState::ShuttingDown } => {
                     self.is_closing = true
                 }
@@ -364,6 +375,13 @@ impl Monitor for Client {
                                 (*seen, *session) == (self.seen, self.session),
                                 SERVER,
                                 "it does not resume its session",
+                            )?;
+                        }
+                        Request::ZooKeeper(ZooKeeperRequest::SetWatches(_, all)) => {
+                            demand(
+                                all.iter().eq(&self.watches),
+                                SERVER,
+                                "it sets other watches than it has",
                             )?;
                         }
                         Request::ZooKeeper(ZooKeeperRequest::Ping) => {

@@ -32,6 +32,8 @@ pub struct InFlight {
     open: Vec<(Route, VecDeque<Sent>)>,
     /// The connections that the last step has closed, each with its oldest request.
     pub closed: Vec<(Route, Option<Sent>)>,
+    /// Whether the wall clock of the process has ever jumped.
+    pub has_clock_jumped: bool,
 }
 
 impl InFlight {
@@ -47,6 +49,7 @@ impl InFlight {
     }
 
     pub(super) fn jumped(&mut self, jump: ClockJump) {
+        self.has_clock_jumped = true;
         for sent in self.open.iter_mut().flat_map(|it| &mut it.1) {
             (sent.ahead, sent.back) = (sent.ahead + jump.ahead, sent.back + jump.back);
         }

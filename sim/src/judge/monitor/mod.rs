@@ -2,6 +2,7 @@
 //!
 //! A monitor knows only what its process knows, and uses that process's clock. So no fault explains what it finds.
 
+pub(crate) mod control_plane;
 mod in_flight;
 #[cfg(test)]
 pub(crate) mod testing;
