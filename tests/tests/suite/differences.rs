@@ -318,6 +318,16 @@ fn a_jump_is_announced_only_for_the_clock_of_a_client() {
     }
 }
 
+#[test]
+fn a_stale_index_is_announced_only_at_a_clean_restart() {
+    for (kind, is_told) in [("shutdown", true), ("crash", false)] {
+        let mut scenario = named("regressions/failed-follower-holds-the-high-watermark");
+        let again = json!({ "id": "again", "when": { "at": "9s" }, "do": { kind: { "node": "broker-2" } }, "for": "50ms" });
+        scenario.faults.push(serde_json::from_value(again).expect("the fault is valid"));
+        assert_eq!(announced(&scenario).contains("stale_indexes"), is_told, "{kind}");
+    }
+}
+
 /// Sends the inputs on which leaders propose an ISR.
 struct Proposals(mpsc::Sender<InputKind>);
 
