@@ -462,10 +462,10 @@ impl Found {
         since: Instant,
         tell: impl FnOnce(&dyn EventNames) -> Violation,
     ) {
-        let text = format!("broke a promise before, at {since}s: {}", self.told(tell).headline);
+        let text = format!("Kafka broke a promise at {since}s: {}", self.told(tell).headline);
         for it in &mut self.violations {
             if since <= it.at && crate::check::info(it.check).is_some_and(|it| it.of_programs) {
-                it.lines.insert(0, (Label::Kafka.text(), text.clone()));
+                it.lines.insert(0, (Label::Before.text(), text.clone()));
             }
         }
     }

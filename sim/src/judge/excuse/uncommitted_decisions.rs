@@ -20,7 +20,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: true,
     happens: "a new transaction coordinator acts on an uncommitted decision to end a transaction or to add a partition, and the next coordinator lacks the decision",
-    then: "the transaction may be committed in one partition, and be aborted or stay open in another",
+    then: "the transaction may be committed in one partition, and be aborted or stay open in another, or fail with `INVALID_TXN_STATE`",
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/second-failover-tears-a-transaction"),
 };
