@@ -86,8 +86,7 @@ impl LogLoader {
         if end == next {
             return true;
         }
-        let is_hole = end < next && !self.partition.is_metadata() && self.limit.is_none();
-        if !is_hole || !(self.hints.clean || self.was_flushed_up_to(next)) {
+        if !self.keeps_gap_before(next) {
             return false;
         }
         // The index of the segment already ends at `next` if an earlier start has found this damage.
@@ -104,12 +103,20 @@ impl LogLoader {
         true
     }
 
+    /// Whether records are missing before the segment that begins at `next`, and the log goes on behind them.
+    pub(super) fn keeps_gap_before(&self, next: Offset) -> bool {
+        let is_hole = self.end() < next && !self.partition.is_metadata() && self.limit.is_none();
+        is_hole && (self.hints.clean || self.was_flushed_up_to(next))
+    }
+
     /// Whether a crash cannot have caused the gap before the segment that begins at `next`.
     fn was_flushed_up_to(&self, next: Offset) -> bool {
         let at = self.segments.len() - 1;
         // A log is flushed from its beginning, so one flushed segment vouches for all before it.
         let stays = |at| self.use_of(at) == SegmentUse::Stays;
-        let is_flushed = (stays(at) || stays(at + 1)) && self.files[at + 1].1 > 0;
+        // An empty file may belong to a new log, unless the index before it leads there.
+        let has_rolled = self.indexed.get(&self.files[at].0).is_some_and(|it| it.end == next);
+        let is_flushed = (stays(at) || stays(at + 1)) && (self.files[at + 1].1 > 0 || has_rolled);
         let is_old_damage = self.known[at].as_ref().is_some_and(|known| known.end == next);
         // The index files of missing segments may still be there.
         let mut end = self.end();

@@ -67,9 +67,10 @@ impl LogLoader {
         self.segments[at].size = size;
         self.shortened.insert(base, ShortenedSegment { size, skipped_from });
         self.tail.clear();
-        // The next snapshot also knows the producers of the lost batches.
-        self.producers_are_known &=
-            next <= self.producers_from || self.snapshots.binary_search(&next).is_err();
+        // The next snapshot also knows the producers of the lost batches. It is of no use if the log ends before it.
+        self.producers_are_known &= next <= self.producers_from
+            || self.snapshots.binary_search(&next).is_err()
+            || !self.keeps_gap_before(next);
         self.next_segment(disk);
     }
 
