@@ -116,6 +116,12 @@ pub const DIFFERENCES: &[Difference] = &[
         shows: |_, scene| scene.history.touched.has_closed_stale_index,
     },
     Difference {
+        name: "lost_epochs",
+        case: "a leader without `leader-epoch-checkpoint` has a diverged follower",
+        kafka: "on Kafka the follower keeps its other records",
+        shows: |_, scene| scene.cluster.partitions.iter().any(|it| it.has_needed_lost_epochs()),
+    },
+    Difference {
         name: "client_clocks",
         case: "a simulated client's wall clock jumps",
         kafka: "the timeouts, back-offs and lingers of Kafka's clients follow the jump",

@@ -328,6 +328,15 @@ fn a_stale_index_is_announced_only_at_a_clean_restart() {
     }
 }
 
+#[test]
+fn a_lost_epoch_file_is_announced_only_with_a_diverged_follower() {
+    for (left_out, is_told) in [("", true), ("behind", false), ("damage", false)] {
+        let mut scenario = named("regressions/leader-lacks-its-epoch-file");
+        scenario.faults.retain(|it| it.id != left_out);
+        assert_eq!(announced(&scenario).contains("lost_epochs"), is_told, "without `{left_out}`");
+    }
+}
+
 /// Sends the inputs on which leaders propose an ISR.
 struct Proposals(mpsc::Sender<InputKind>);
 

@@ -1,4 +1,4 @@
-//! A digit of a log's `leader-epoch-checkpoint` is damaged. The file has no checksum.
+//! A digit of a log's `leader-epoch-checkpoint` is damaged, or the file is missing. It has no checksum.
 
 use trial_model::{
     protocol::ErrorCode,
@@ -13,10 +13,10 @@ pub(super) const EXCUSE: Excuse = Excuse {
     name: "misread_epochs",
     is_bug: false,
     lasts: false,
-    happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read",
-    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again, with small fetches for ever. A follower that believes in a later epoch than its leader's is rejected with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR",
+    happens: "a byte of `leader-epoch-checkpoint` is changed or missing, and the file can still be read. Or a leader lacks the file",
+    then: "the replica believes in another end of an epoch, and it or its followers may truncate committed records. They copy them again, with small fetches for ever. A follower that believes in a later epoch than its leader's is rejected with `OFFSET_OUT_OF_RANGE`, and stays out of the ISR. Without the file, followers keep records that the leader never had",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("only the truncations were seen there"),
+    on_kafka: OnKafka::NotConfirmed("only the truncations and the missing file were seen there"),
 };
 
 impl Partition {

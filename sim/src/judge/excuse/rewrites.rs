@@ -1,5 +1,5 @@
 //! What follows if a leader writes lost offsets again in one leader epoch. `trusted_restarts` and `unregistered_leaders` lead
-//! there. Replicas compare only epochs and offsets, so they do not notice it.
+//! there. Replicas compare only epochs and offsets, so they do not notice it. Nor do they if the leader has `misread_epochs`.
 
 use std::ops::Range;
 
@@ -9,7 +9,7 @@ use trial_model::{
     units::{LeaderEpoch, NodeId, NodeSet, Offset},
 };
 
-use super::{Excuse, trusted_restarts, unregistered_leaders};
+use super::{Excuse, misread_epochs, trusted_restarts, unregistered_leaders};
 use crate::judge::{
     scene::Scene,
     state::{Cluster, CommittedLoss, Partition, Replica},
@@ -55,6 +55,7 @@ impl Cluster {
                 if partition.restarts.trusted.contains(node) {
                     partition.resumes(node, epoch, log_end, &trusted_restarts::EXCUSE);
                 }
+                partition.leads_without_epochs(node);
             }
             _ => {}
         }
@@ -82,6 +83,22 @@ impl Partition {
         if has_led && from < to && !self.restarts.rewrites.iter().any(is_known) {
             self.restarts.rewrites.push(Rewrite { excuse, epoch, offsets: from..to, was_copied });
         }
+    }
+
+    /// If the new leader has lost its epochs, it cannot tell followers where their logs depart from its own.
+    fn leads_without_epochs(&mut self, leader: NodeId) {
+        let Some(&(_, known_from)) = self.lost_epochs.iter().rfind(|it| it.0 == leader) else { return };
+        let unnoticed = self.replicas.iter().filter(|it| it.node != leader).filter_map(|follower| {
+            let first = follower.departs(&self.committed_log).filter(|it| it.base < known_from)?;
+            let offsets = first.base..follower.end.min(known_from);
+            Some(Rewrite { excuse: &misread_epochs::EXCUSE, epoch: first.epoch, offsets, was_copied: true })
+        });
+        self.restarts.rewrites.extend(unnoticed);
+    }
+
+    /// Whether such a leader had a follower with other records.
+    pub(in crate::judge) fn has_needed_lost_epochs(&self) -> bool {
+        self.restarts.rewrites.iter().any(|it| *it.excuse == misread_epochs::EXCUSE)
     }
 
     /// The rewrite because of which the replica on `node` differs from the committed log, or may do so.

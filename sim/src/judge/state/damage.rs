@@ -105,6 +105,9 @@ impl Partition {
             }
             FileKind::LogStarts if done.damage == Damage::ByteFlipped => _ = self.damaged_starts.insert(node),
             FileKind::LeaderEpochs if changes_a_byte => self.damaged_epochs.push(node),
+            FileKind::LeaderEpochs if done.damage == Damage::FileMissing => {
+                self.lost_epochs.extend(self.replica(node).map(|it| (node, it.end)));
+            }
             _ => {}
         }
     }

@@ -210,6 +210,8 @@ pub struct Partition {
     pub lack_snapshot: Vec<(NodeId, Offset)>,
     /// The replicas in whose `leader-epoch-checkpoint` a byte was changed.
     pub damaged_epochs: Vec<NodeId>,
+    /// The replicas that have lost that file, each with its log end then.
+    pub lost_epochs: Vec<(NodeId, Offset)>,
     /// Since then, the offset to which each replica has last truncated, and how often in a row.
     pub(in crate::judge) truncations: Vec<(NodeId, Offset, u32)>,
     /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
@@ -266,6 +268,7 @@ impl Partition {
             loads: Vec::new(),
             lack_snapshot: Vec::new(),
             damaged_epochs: Vec::new(),
+            lost_epochs: Vec::new(),
             truncations: Vec::new(),
             may_forget_transactions: false,
             restarts: UnheededRestarts::default(),
