@@ -130,7 +130,7 @@ impl Witness {
                         base,
                         end,
                         error,
-                        isr: log.isr.clone(),
+                        isr: log.isr_for(end),
                     });
                 }
             }

@@ -32,6 +32,8 @@ pub struct Replica {
     pub isr: NodeSet,
     /// The ISR that the leader has proposed, while it waits for the answer.
     proposed: Option<NodeSet>,
+    /// How far it has last moved the high watermark as the leader, and the maximal ISR then.
+    last_commit: (Offset, NodeSet),
     /// A proposal that the leader has forgotten. The broker may repeat its request, and prints nothing about the response.
     forgotten: Option<(PartitionEpoch, NodeSet)>,
     /// Whether its broker does not serve yet. It takes the roles of the metadata meanwhile, also those of its former process.
@@ -70,6 +72,7 @@ impl Replica {
             partition_epoch: PartitionEpoch(0),
             isr: NodeSet::new(),
             proposed: None,
+            last_commit: (Offset::ZERO, NodeSet::new()),
             forgotten: None,
             is_closed: false,
             open: BTreeMap::new(),
@@ -224,12 +227,20 @@ impl Replica {
             }),
             ReplicaRole::Leader => (to != from).then(|| {
                 let isr = self.proposed.as_ref().map_or(self.isr.clone(), |it| it.union(&self.isr));
+                self.last_commit = (to, isr.clone());
                 Event::HighWatermarkAdvanced { partition, epoch, from, to, isr, log_end }
             }),
             ReplicaRole::Follower => {
                 (to != from).then_some(Event::HighWatermarkAdopted { partition, epoch, to, log_end })
             }
         }
+    }
+
+    /// The ISR by which a write up to `end` was answered. It may have shrunk before the response leaves.
+    pub fn isr_for(&self, end: Option<Offset>) -> NodeSet {
+        let (to, before) = &self.last_commit;
+        if end.is_some_and(|end| end <= *to) && before.len() > self.isr.len() { before } else { &self.isr }
+            .clone()
     }
 
     /// The event of a leader that others can reach.
@@ -350,6 +361,20 @@ mod tests {
             let moved = log.hear(&OfLog::HighWatermark(Offset(1)));
             assert!(matches!(moved, Some(Event::HighWatermarkAdvanced { isr, .. }) if isr.len() == counted));
         }
+    }
+
+    #[test]
+    fn a_write_is_answered_by_the_isr_that_committed_it() {
+        let partition = TopicPartition::new(trial_model::units::TopicId(7), 0);
+        let mut log = Replica::new(partition, "", LogFiles::of("orders-0".into()));
+        let first = |count| (1..=count).map(NodeId::broker).collect();
+        log.is_closed = false;
+        log.hear(&OfLog::Leads { epoch: LeaderEpoch(0), partition_epoch: PartitionEpoch(0), isr: first(2) });
+        log.hear(&OfLog::HighWatermark(Offset(1)));
+        log.hear(&OfLog::Isr(PartitionEpoch(1), first(1)));
+        assert_eq!([1, 2].map(|end| log.isr_for(Some(Offset(end))).len()), [2, 1]);
+        log.hear(&OfLog::HighWatermark(Offset(2)));
+        assert_eq!(log.isr_for(Some(Offset(2))).len(), 1);
     }
 
     #[test]
