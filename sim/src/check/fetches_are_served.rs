@@ -16,7 +16,7 @@ use trial_model::{
         fetch::{FetchRequest, FetchResponse},
         transactions::IsolationLevel,
     },
-    time::Instant,
+    time::{ClockJump, Instant},
     units::{CorrelationId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
@@ -45,7 +45,12 @@ impl Inspect for FetchesAreServed {
             Role::Controller(_) => false,
             _ => return None,
         };
-        Some(Box::new(Fetches { sessions: FlatMap::new(), has_threads: process.has_threads, may_throttle }))
+        Some(Box::new(Fetches {
+            sessions: FlatMap::new(),
+            has_threads: process.has_threads,
+            may_throttle,
+            jumps: Vec::new(),
+        }))
     }
 }
 
@@ -56,6 +61,8 @@ struct Fetches {
     has_threads: bool,
     /// Whether the broker has ever had a quota for replication.
     may_throttle: bool,
+    /// When its wall clock has jumped ahead, and how far. Replica lag follows that clock.
+    jumps: Vec<(Instant, Duration)>,
 }
 
 /// The last Fetch of a connection, with the partitions that it need not name again (KIP-227).
@@ -189,6 +196,10 @@ impl Fetches {
         }
     }
 
+    fn wall_time(&self, from: Instant, to: Instant) -> Duration {
+        self.jumps.iter().filter(|it| it.0 >= from).fold(to.since(from), |sum, it| sum.saturating_add(it.1))
+    }
+
     fn reports(&mut self, now: Instant, broker: &Broker, event: &Event) -> Result<(), Breach> {
         match event {
             Event::SettingsApplied {} => {
@@ -200,7 +211,7 @@ impl Fetches {
                         session.follower.filter(|it| from.contains(*it) && !to.contains(*it))
                         && let Some(position) =
                             session.positions.get(partition).filter(|it| it.epoch == Some(*epoch))
-                        && let Some(age) = position.caught_up.map(|at| now.since(at))
+                        && let Some(age) = position.caught_up.map(|at| self.wall_time(at, now))
                         && age < broker.config().replica_lag_time_max_ms
                     {
                         let but = format!("{follower} has fetched at the log end {age:?} ago");
@@ -221,6 +232,10 @@ impl Fetches {
 }
 
 impl Monitor for Fetches {
+    fn jumped(&mut self, now: Instant, jump: ClockJump) {
+        self.jumps.push((now, jump.ahead));
+    }
+
     fn takes(&mut self, now: Instant, input: &Input, _: Option<Sent>) {
         match input {
             Input::Request { connection, correlation, request, .. } => {

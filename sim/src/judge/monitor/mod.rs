@@ -15,7 +15,7 @@ use trial_model::{
     machine::{Channel, Input, Outgoing, command::NodeCommand},
     node::{Node, Role},
     protocol::Request,
-    time::{ClockWatch, Instant, Now},
+    time::{ClockJump, ClockWatch, Instant, Now},
     units::{GroupId, NodeId, TopicPartition},
 };
 
@@ -150,6 +150,8 @@ impl Breach {
 pub trait Monitor: Send {
     /// An input, before the step. `answered` is set for the response to the oldest request of a connection.
     fn takes(&mut self, _now: Instant, _input: &Input, _answered: Option<Sent>) {}
+    /// The wall clock has jumped since the last step.
+    fn jumped(&mut self, _now: Instant, _jump: ClockJump) {}
     /// A step. `in_flight` has its requests already.
     fn stepped(&mut self, step: &Step<'_>, in_flight: &InFlight) -> Result<(), Breach>;
     /// A server is at rest after its step. Called up to four times a second.
@@ -163,6 +165,11 @@ impl<A: Monitor, B: Monitor> Monitor for (A, B) {
     fn takes(&mut self, now: Instant, input: &Input, answered: Option<Sent>) {
         self.0.takes(now, input, answered);
         self.1.takes(now, input, answered);
+    }
+
+    fn jumped(&mut self, now: Instant, jump: ClockJump) {
+        self.0.jumped(now, jump);
+        self.1.jumped(now, jump);
     }
 
     fn stepped(&mut self, step: &Step<'_>, in_flight: &InFlight) -> Result<(), Breach> {
@@ -209,6 +216,7 @@ impl Monitors {
     pub fn reads(&mut self, now: Now) {
         if let Some(jump) = self.clock.jump(now) {
             self.in_flight.jumped(jump);
+            self.all.iter_mut().for_each(|it| it.jumped(now.monotonic, jump));
         }
     }
 
