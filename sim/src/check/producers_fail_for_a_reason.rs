@@ -142,15 +142,17 @@ impl ProducersFailForAReason {
         {
             return true;
         }
-        if self.is_ahead(known, held) {
-            let by_itself =
-                |latest| has_ended_itself(known, held, latest) && !scene.may_have_timed_out(latest, scene.at);
-            return scene.setup.old_transactions || !latest.is_some_and(by_itself);
-        }
         // Other coordinators may know less than the last one that has reported a state, or more.
         let log = scene.cluster.partition(known.by);
         let present = log.and_then(|log| log.truth.as_ref()).map(|truth| truth.leader_epoch);
         let unreported = present.is_some_and(|present| present != known.coordinator);
+        if self.is_ahead(known, held) {
+            let by_itself =
+                |latest| has_ended_itself(known, held, latest) && !scene.may_have_timed_out(latest, scene.at);
+            return scene.setup.old_transactions
+                || !latest.is_some_and(by_itself)
+                || unreported && may_be_replaced(scene, latest, error);
+        }
         // With the old rules, a producer may be fenced before its coordinator has written so.
         self.coordinators.excuses(scene, known, present, held.since)
             || error == ErrorCode::ProducerFenced && scene.may_abort_unreported(known)
