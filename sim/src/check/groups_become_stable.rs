@@ -127,7 +127,14 @@ fn look(
             format!("group {id} still has members that are not running"),
         )));
     }
-    orphan(scene, group, &running, topics).map(told)
+    // A KIP-848 coordinator writes only the targets that change, so a diverged log may lack one until the next rebalance.
+    let (log, _, coordinator) = group.coordinator;
+    let lacks_target = || {
+        group.is_modern()
+            && !scene.setup.demands(INFO.name)
+            && scene.cluster.partition(log).is_some_and(|it| scene.has_led_diverged(it, coordinator))
+    };
+    orphan(scene, group, &running, topics).filter(|_| !lacks_target()).map(told)
 }
 
 /// A group in ZooKeeper has no generations. Every member needs a session, and every partition an owner.

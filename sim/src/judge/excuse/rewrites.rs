@@ -152,6 +152,11 @@ impl Scene<'_> {
         partition.divergence(node).is_some_and(|it| self.grants(it.excuse, true))
     }
 
+    /// Whether it did so when it began to lead. Its log has since taken the place of the committed one.
+    pub(crate) fn has_led_diverged(&self, partition: &Partition, node: NodeId) -> bool {
+        partition.restarts.leaders.iter().any(|it| self.grants(it.2, it.1 == node))
+    }
+
     /// Whether the follower on `node` cannot append the leader's next batch, because its own log ends inside it.
     pub(super) fn stops_at_rewrite(&self, partition: &Partition, node: NodeId) -> bool {
         self.grants_rewrite(partition, |it| {
