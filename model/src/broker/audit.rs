@@ -1,4 +1,4 @@
-//! The audit of a broker at rest: whatever waits has its timer or its request, and nothing is left of what has ended.
+//! The audit of a broker at rest: each pending operation has a timer or a request, and a finished one leaves no state.
 
 use super::{
     Broker, Timer,
