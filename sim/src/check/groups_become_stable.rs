@@ -131,6 +131,7 @@ fn look(
     let (log, _, coordinator) = group.coordinator;
     let lacks_target = || {
         group.is_modern()
+            && group.generation == group.loaded_in
             && !scene.setup.demands(INFO.name)
             && scene.cluster.partition(log).is_some_and(|it| scene.has_led_diverged(it, coordinator))
     };
@@ -240,6 +241,37 @@ mod tests {
     #[test]
     fn a_stable_group_passes() {
         assert_eq!(settled().unsettled(), Vec::<String>::new());
+    }
+
+    /// Broker 1 has written @0 again before it registered, and leads with that record.
+    #[test]
+    fn a_diverged_coordinator_must_assign_every_partition_in_its_next_rebalance() {
+        use trial_model::{event::Event, units::LeaderEpoch};
+        let reads_log = |setup: &mut crate::judge::setup::JudgeSetup| {
+            setup.clients[1].member.as_mut().unwrap().topics = vec!["__consumer_offsets".into()];
+        };
+        let mut bench = Bench::with(INFO.name, reads_log).begun();
+        bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
+        bench.stop(b(1), crate::trace::world_event::Stop::PowerLoss).start(b(1));
+        bench.recovered(1, 0, None).append(b(1), Leader, 0, 1, 9).join(1);
+        bench.elect(1, 4, &[1, 2, 3]).leads(1, 4);
+        joins_as_leader(&mut bench);
+        bench.phase(Phase::Settle).wait(4).group(1, 4, GroupState::Stable, 5, &[C1]).reconciles(
+            1,
+            4,
+            C1,
+            5,
+            &[],
+        );
+        for (generation, unsettled) in [(5, 0), (6, 1)] {
+            let (group, members, coordinator) = (GROUP.into(), vec![member(C1)], LeaderEpoch(4));
+            let state = GroupState::Stable;
+            bench.say(
+                b(1),
+                Event::GroupStateChanged { group, partition: P, coordinator, state, generation, members },
+            );
+            assert_eq!(bench.owns(C1, generation, &[]).unsettled().len(), unsettled, "{generation}");
+        }
     }
 
     #[test]

@@ -195,7 +195,9 @@ fn may_be_replaced(scene: Scene<'_>, latest: Option<&SentTransaction>, error: Er
     let own = scene.setup.client(scene.node).and_then(|client| client.transactions.as_ref());
     let Some(own) = own else { return true };
     let shares = |client: &ClientInfo| {
-        client.node != scene.node && client.transactions.as_ref().is_some_and(|it| it.id == own.id)
+        client.node != scene.node
+            && client.transactions.as_ref().is_some_and(|it| it.id == own.id)
+            && scene.cluster.process(client.node).is_some_and(|it| it.lives > 0)
     };
     latest.is_some_and(|latest| scene.may_have_timed_out(latest, scene.at))
         || scene.setup.clients.iter().any(shares)
@@ -261,6 +263,23 @@ mod tests {
         bench.txn_state(1, 1, Empty, 7, 3);
         holds(&mut bench, 7, 3).opens(P1, 1).txn_state(1, 1, Empty, 7, 4);
         assert_eq!(fails_with(&mut bench, ProducerFenced), 0);
+    }
+
+    #[test]
+    fn a_rival_that_has_not_started_is_no_reason() {
+        for (starts, fired) in [(true, 0), (false, 1)] {
+            let rival = trial_model::units::NodeId::client(5);
+            let mut bench = Bench::with(INFO.name, |setup| {
+                setup.old_transactions = true;
+                setup.clients.push(super::ClientInfo { node: rival, ..setup.clients[0].clone() });
+            });
+            if starts {
+                bench.start(rival);
+            }
+            bench.txn_state(1, 1, Empty, 7, 3);
+            holds(&mut bench, 7, 3).opens(P1, 1);
+            assert_eq!(fails_with(&mut bench, ProducerFenced), fired, "{starts}");
+        }
     }
 
     /// The coordinator raises the epoch in both cases. It does so by itself, or because the producer has asked it to abort.

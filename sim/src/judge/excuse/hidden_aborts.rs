@@ -27,7 +27,7 @@ pub(crate) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "one fetch brings a follower an abort marker, that producer's next transaction, and then the start of another producer's",
-    then: "that replica may return the aborted records in between as committed",
+    then: "that replica may return the aborted records in between as committed. For share groups and state stores, this is not confirmed",
     ticket: "",
     on_kafka: OnKafka::Seen("kafka/follower-hides-an-abort"),
 };

@@ -94,6 +94,29 @@ mod tests {
         }
     }
 
+    /// Broker 1 has a record @0 that broker 2, which leads without its file, never had.
+    #[test]
+    fn records_that_a_follower_has_truncated_unread_excuse_nothing() {
+        for (adopts, truncates, may_differ) in
+            [(false, false, true), (false, true, false), (true, true, true)]
+        {
+            let mut bench = Bench::of("replicas_agree").begun();
+            bench.append(b(1), Leader, 0, 1, 7).elect(2, 2, &[2]).leads(2, 2);
+            bench.append(b(2), Leader, 0, 2, 8).hw(2, 2, 1, &[2]);
+            bench.world(damaged(2, Damage::FileMissing)).elect(2, 3, &[2]).leads(2, 3).follows(1, 3, 2);
+            if adopts {
+                bench.adopt(1, 3, 1);
+            }
+            if truncates {
+                bench.truncate(1, 0, 0);
+            }
+            let scene = bench.judge.scene();
+            let log = scene.cluster.partition(P).unwrap();
+            assert!(log.has_needed_lost_epochs());
+            assert_eq!(scene.may_differ_at(log, Offset::ZERO), may_differ, "{adopts}, {truncates}");
+        }
+    }
+
     #[test]
     fn a_follower_that_is_served_again_must_return_to_the_isr() {
         let mut bench = Bench::of("isr_is_full").begun();

@@ -6,7 +6,7 @@ use std::ops::Range;
 use trial_model::{
     event::{Event, ReplicaRole},
     time::Instant,
-    units::{LeaderEpoch, NodeId, NodeSet, Offset},
+    units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
 
 use super::{Excuse, misread_epochs, trusted_restarts, unregistered_leaders};
@@ -21,6 +21,7 @@ pub(crate) struct UnheededRestarts {
     /// The brokers on ZooKeeper that have stayed in the ISR although they lost records.
     pub(super) trusted: NodeSet,
     rewrites: Vec<Rewrite>,
+    has_needed_lost_epochs: bool,
     /// When leaders have begun that may lack committed records for one of these reasons.
     leaders: Vec<(Instant, NodeId, &'static Excuse)>,
 }
@@ -33,9 +34,15 @@ struct Rewrite {
     offsets: Range<Offset>,
     /// Whether another replica had some of the lost records.
     was_copied: bool,
+    /// The follower that has the other records, while nobody can have read them. Its truncation ends the rewrite.
+    unread_on: Option<NodeId>,
 }
 
 impl Cluster {
+    fn has_rewrites(&self, id: TopicPartition) -> bool {
+        self.partition(id).is_some_and(|it| !it.restarts.rewrites.is_empty())
+    }
+
     /// Takes an event before the judge applies it.
     #[inline]
     pub(in crate::judge) fn note_rewrites(&mut self, now: Instant, node: NodeId, event: &Event) {
@@ -55,7 +62,15 @@ impl Cluster {
                 if partition.restarts.trusted.contains(node) {
                     partition.resumes(node, epoch, log_end, &trusted_restarts::EXCUSE);
                 }
+                partition.exposes(node, log_end);
                 partition.leads_without_epochs(node);
+            }
+            Event::HighWatermarkAdopted { partition, to, .. } if self.has_rewrites(partition) => {
+                self.partition_mut(partition).exposes(node, to);
+            }
+            Event::Truncated { partition, to, .. } if self.has_rewrites(partition) => {
+                let rewrites = &mut self.partition_mut(partition).restarts.rewrites;
+                rewrites.retain(|it| it.unread_on != Some(node) || it.offsets.start < to);
             }
             _ => {}
         }
@@ -81,7 +96,13 @@ impl Partition {
         let was_copied = others().any(|it| it.end > from);
         let is_known = |it: &Rewrite| it.epoch == epoch && it.offsets.start <= from && to <= it.offsets.end;
         if has_led && from < to && !self.restarts.rewrites.iter().any(is_known) {
-            self.restarts.rewrites.push(Rewrite { excuse, epoch, offsets: from..to, was_copied });
+            self.restarts.rewrites.push(Rewrite {
+                excuse,
+                epoch,
+                offsets: from..to,
+                was_copied,
+                unread_on: None,
+            });
         }
     }
 
@@ -91,14 +112,29 @@ impl Partition {
         let unnoticed = self.replicas.iter().filter(|it| it.node != leader).filter_map(|follower| {
             let first = follower.departs(&self.committed_log).filter(|it| it.base < known_from)?;
             let offsets = first.base..follower.end.min(known_from);
-            Some(Rewrite { excuse: &misread_epochs::EXCUSE, epoch: first.epoch, offsets, was_copied: true })
+            Some(Rewrite {
+                excuse: &misread_epochs::EXCUSE,
+                epoch: first.epoch,
+                offsets,
+                was_copied: true,
+                unread_on: Some(follower.node),
+            })
         });
+        let before = self.restarts.rewrites.len();
         self.restarts.rewrites.extend(unnoticed);
+        self.restarts.has_needed_lost_epochs |= self.restarts.rewrites.len() > before;
+    }
+
+    /// The records of `node` below `end` may be read from now on.
+    fn exposes(&mut self, node: NodeId, end: Offset) {
+        for it in self.restarts.rewrites.iter_mut().filter(|it| it.offsets.start < end) {
+            it.unread_on.take_if(|it| *it == node);
+        }
     }
 
     /// Whether such a leader had a follower with other records.
     pub(in crate::judge) fn has_needed_lost_epochs(&self) -> bool {
-        self.restarts.rewrites.iter().any(|it| *it.excuse == misread_epochs::EXCUSE)
+        self.restarts.has_needed_lost_epochs
     }
 
     /// The rewrite because of which the replica on `node` differs from the committed log, or may do so.

@@ -41,6 +41,8 @@ pub struct Group {
     pub state: GroupState,
     /// Its generation, or the group epoch of a modern group.
     pub generation: i32,
+    /// The generation in which its coordinator found it.
+    pub(crate) loaded_in: i32,
     /// The current members.
     pub members: Vec<MemberId>,
     /// The client of each member, as far as it is known.
@@ -410,7 +412,9 @@ impl Groups {
         // Kafka also loads an assignment that is not committed. It counts once a member has it.
         let is_only_loaded = group.coordinator != by
             && matches!(group.state, GroupState::PreparingRebalance | GroupState::CompletingRebalance);
-        group.coordinator = by;
+        if std::mem::replace(&mut group.coordinator, by) != by {
+            group.loaded_in = *generation;
+        }
         match state {
             GroupState::Stable => group.became_stable(now, *generation, makes),
             // The coordinator asks for this generation's assignment again, because it has lost the earlier one.
@@ -524,6 +528,7 @@ fn new_group(id: GroupId, now: Instant) -> Group {
         coordinator: (TopicPartition::default(), LeaderEpoch(0), NodeId::default()),
         state: GroupState::Empty,
         generation: 0,
+        loaded_in: 0,
         members: Vec::new(),
         nodes: Vec::new(),
         instances: Vec::new(),
