@@ -179,3 +179,14 @@ fn an_application_whose_records_outlast_its_transactions_fails() {
     let (code, said) = run_of("outlasts", parts, &["--set", longer]);
     assert_eq!(code, 0, "{said}");
 }
+
+#[test]
+fn the_first_record_of_a_starting_cluster_has_a_latency() {
+    let dir = folder("first-record");
+    for (limit, expected) in [("1ms", 1), ("20ms", 0)] {
+        let require = format!(r#"--require={{"produce_latency":{{"max":"{limit}"}}}}"#);
+        let one = "--set=workload.0.producer.records=1";
+        let (code, said) = trial(&dir, &["run", "shares/work-outlasts-its-lock", one, &require]);
+        assert_eq!(code, expected, "{limit}: {said}");
+    }
+}

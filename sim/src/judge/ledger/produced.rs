@@ -138,19 +138,26 @@ impl Ledger<'_> {
     pub(super) fn enter_produced(&mut self, sending: &Sending, up: Instant) {
         let (scene, history) = (self.scene, self.scene.history);
         let mut asked = sending.asked.iter().peekable();
+        let mut first_ack = up;
         self.produced.reserve_exact(history.records.len());
         for (sent, record) in history.records.iter().zip(0..) {
             let (state, offset, until) = of_program(scene, sent).unwrap_or_else(|| of_built_in(scene, sent));
-            // A program's latency begins with its request. If that is acknowledged before `up`, the cluster ran already.
-            let is_early = until <= up && state.is_acknowledged() && history.programs.has(sent.node);
-            let up = if is_early { Instant::ZERO } else { up };
+            // An acknowledgement before `up` shows that the cluster ran already. A program's latency begins with its request.
+            let mut from = up;
+            if until <= up && state.is_acknowledged() {
+                let log = scene.cluster.partition(history.partitions[sent.place as usize].id);
+                from = log
+                    .filter(|_| !history.programs.has(sent.node))
+                    .map_or(Instant::ZERO, |it| it.created_at);
+                first_ack = first_ack.min(until);
+            }
             self.produced.push(ProducedRecord {
                 state,
                 offset,
                 is_audited: sent.audited,
                 is_committed: true,
                 is_of_audit: history.is_auditor(sent.node) || self.origins.is_of_audit(record),
-                from: asked.next_if(|it| it.0 == record).map_or(sent.at, |it| it.1).max(up),
+                from: asked.next_if(|it| it.0 == record).map_or(sent.at, |it| it.1).max(from.min(first_ack)),
                 until,
             });
         }

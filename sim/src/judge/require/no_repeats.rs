@@ -50,7 +50,8 @@ pub(super) fn usual(run: Outcome<'_>, names: &dyn EventNames) -> Option<Violatio
         violation = violation.in_partition(place).of_record(offset).line(Label::First, text);
     }
     for (it, _) in groups().take(3) {
-        let mut text = format!("{}  {} of {} again", it.group, grouped(it.again), grouped(it.processed));
+        let mut text =
+            format!("{}  {} processed, {} again", it.group, grouped(it.processed), grouped(it.again));
         if it.aborted > 0 {
             let from = grouped(it.aborted);
             text += &format!(", {from} from aborted transactions");
