@@ -190,3 +190,16 @@ fn the_first_record_of_a_starting_cluster_has_a_latency() {
         assert_eq!(code, expected, "{limit}: {said}");
     }
 }
+
+#[test]
+fn no_kafka_bugs_fails_whenever_kafka_breaks_a_promise() {
+    let dir = folder("kafka-bugs");
+    for (scenario, expected) in [
+        ("kafka/follower-hides-an-abort", 1),
+        ("excuses/second-failover-tears-a-transaction", 1),
+        ("blackout.scenario.json", 0),
+    ] {
+        let (code, said) = trial(&dir, &["run", scenario, "--set=expect=pass", "--require=no_kafka_bugs"]);
+        assert_eq!((code, said.contains("FAIL  no_kafka_bugs")), (expected, expected == 1), "{said}");
+    }
+}

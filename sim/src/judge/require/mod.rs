@@ -123,7 +123,7 @@ macro_rules! requirements {
 requirements! {
     /// No acknowledged record is lost.
     no_loss NoLoss;
-    /// No known bug of Kafka 4.3.1 duplicates records, leaves a partition without a leader, or spoils a move.
+    /// No known bug of Kafka 4.3.1 breaks a promise.
     no_kafka_bugs NoKafkaBugs;
     /// No group processes a record twice, or one of an aborted transaction.
     #[serde(alias = "no_duplicate_processing")]

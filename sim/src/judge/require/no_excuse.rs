@@ -53,13 +53,13 @@ fn never_ends(excused: &Excused) -> bool {
 
 /// The first one that never ends, or else the first that clients see, or else the first. After forgotten metadata the
 /// judge's state is stale, so only the first one is true.
-fn worst<'a>(all: impl Iterator<Item = &'a Excused>) -> Option<&'a Excused> {
+pub(super) fn worst<'a>(all: impl Iterator<Item = &'a Excused>) -> Option<&'a Excused> {
     let is_seen =
         |it: &Excused| crate::check::info(it.first.check).is_some_and(|it| it.code.starts_with("BB"));
     all.min_by_key(|it| (!is_given_up(it)).then(|| (!never_ends(it), !is_seen(it))))
 }
 
-fn violation(Excused { excuse, first, .. }: &Excused) -> Violation {
+pub(super) fn violation(Excused { excuse, first, .. }: &Excused) -> Violation {
     let how = if excuse.is_bug { "breaks a promise" } else { "promises nothing" };
     let headline = format!("Kafka {how} here: {}", first.headline);
     let (finding, detail) = (Finding::NeedsExcuse, excuse.name.into());

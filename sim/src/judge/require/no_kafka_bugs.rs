@@ -2,12 +2,15 @@
 
 use trial_model::event::EventNames;
 
-use super::{Outcome, Requirement, declare};
-use crate::judge::found::{Label, Violation};
+use super::{Outcome, Requirement, declare, no_excuse};
+use crate::judge::{
+    findings::Finding,
+    found::{Label, Violation},
+};
 
 declare! {
     requirement(no_kafka_bugs);
-    about "None of these bugs of Kafka 4.3.1 does harm: an idempotent producer writes records twice or out of order, a partition never gets a leader again or one that lacks committed records, a move never ends or ends with other replicas.";
+    about "No known bug of Kafka 4.3.1 does harm, and no check needs an excuse with which Kafka breaks a promise (`trial list excuses`).";
     leads_to [];
     finds KafkaElectsEmptyReplica "Kafka elects a replica that it has deleted";
     finds KafkaElectsLaggingReplica "Kafka elects a follower that its leader has not waited for";
@@ -16,10 +19,18 @@ declare! {
         as RenumberedAppended at [RecordsRenumbered] but "the log had some of these records already";
     finds KafkaMovesElsewhere "Kafka ends a move with other replicas than were asked for";
     finds KafkaNeverEndsMove "Kafka never ends a move";
+    finds KafkaBreaksPromise "Kafka breaks a promise: {detail}";
 }
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
-    usual(run, names)
+    usual(run, names).or_else(|| {
+        let worst = no_excuse::worst(run.excused.iter().filter(|it| it.excuse.is_bug))?;
+        Some(Violation {
+            check: INFO.name,
+            finding: Finding::KafkaBreaksPromise,
+            ..no_excuse::violation(worst)
+        })
+    })
 }
 
 pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {

@@ -27,7 +27,9 @@ pub(super) fn name(
     wrong: Option<&Wrong>,
 ) -> String {
     match wrong {
-        _ if violation.finding == Finding::NeedsExcuse || violation.evidence.failure.is_some() => {
+        _ if matches!(violation.finding, Finding::NeedsExcuse | Finding::KafkaBreaksPromise)
+            || violation.evidence.failure.is_some() =>
+        {
             of_violation(violation)
         }
         // Kafka's rules permit the step that cost a system its records, so what counts is what was lost.
