@@ -94,7 +94,7 @@ impl Check for IsrMembersAgree {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::{judge::testing::*, trace::world_event::Stop};
 
     #[test]
     fn a_counted_replica_with_another_record_is_reported() {
@@ -110,5 +110,19 @@ mod tests {
         bench.replicated(0, 1, 7, &[2, 3]).replicated(1, 1, 8, &[3]);
         bench.elect(2, 2, &[2, 3]).leads(2, 2).follows(3, 2, 2).truncate(3, 1, 0).hw(1, 1, 1, &[1, 2, 3]);
         assert_eq!(bench.fired(), 0);
+    }
+
+    /// Broker 2 has copied @0 and @1, and loses one in each restart. It never had @2.
+    #[test]
+    fn a_replica_may_be_counted_for_what_it_had_before_two_restarts() {
+        for (committed, fired) in [(2, 0), (3, 1)] {
+            let mut bench = Bench::of(INFO.name).begun();
+            bench.replicated(0, 1, 7, &[2, 3]).replicated(1, 1, 8, &[2, 3]).replicated(2, 1, 9, &[3]);
+            for (end, last_crc) in [(1, Some(7)), (0, None)] {
+                bench.stop(b(2), Stop::PowerLoss).start(b(2)).recovered(2, end, last_crc);
+            }
+            bench.hw(1, 1, committed, &[1, 2, 3]);
+            assert_eq!(bench.fired(), fired, "{committed}");
+        }
     }
 }

@@ -90,7 +90,6 @@ impl Partition {
         let Some(own) = self.replica(node).filter(|it| it.lacks_lost_records()) else { return };
         let has_led = self.leaderships.iter().any(|it| (it.node, it.epoch) == (node, epoch));
         let others = || self.replicas.iter().filter(|it| it.node != node);
-        // An earlier restart may have lost more than the last one.
         let ends = others().filter(|it| it.epoch <= epoch).map(|it| it.end);
         let to = ends.chain(own.lost_to).fold(self.committed_log.end, Offset::max);
         let was_copied = others().any(|it| it.end > from);

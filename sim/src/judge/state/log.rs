@@ -423,7 +423,7 @@ impl Replica {
         if end < self.end {
             self.cut(end);
             self.lossy |= self.agreed < committed_log.end;
-            self.lost_to = Some(before);
+            self.lost_to = self.lost_to.max(Some(before));
             self.lost_by = match (self.deceived, self.lost_power) {
                 (true, _) => Some(DiskLoss::Deceived),
                 (false, true) => Some(DiskLoss::Unflushed),
