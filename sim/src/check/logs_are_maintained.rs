@@ -39,6 +39,8 @@ declare! {
 /// A log, what is to be done with it, and a number that changes once that is done.
 type Chore = (TopicPartition, &'static str, Option<u64>);
 
+const SAVE_HIGH_WATERMARK: &str = "save the high watermark";
+
 #[derive(Default)]
 struct LogsAreMaintained {
     overdue: Overdue<(Chore, u64)>,
@@ -53,9 +55,24 @@ struct LogsAreMaintained {
     truncations: BTreeMap<(NodeId, TopicPartition), Vec<(Offset, Timestamp)>>,
 }
 
+impl LogsAreMaintained {
+    /// A new leader may lower the high watermark of a follower to the saved one. The next checkpoint then looks the same.
+    fn adopts(&mut self, node: NodeId, partition: TopicPartition, to: Offset) {
+        self.overdue.release(node, |&((id, chore, saved), _)| {
+            id == partition && Some(to.0) <= saved && chore == SAVE_HIGH_WATERMARK
+        });
+    }
+}
+
 impl Inspect for LogsAreMaintained {
     fn inspects(&self) -> &'static [EventKind] {
-        &[EventKind::LogCleaning, EventKind::Truncated, EventKind::LogStartMoved, EventKind::ReplicaStopped]
+        &[
+            EventKind::LogCleaning,
+            EventKind::Truncated,
+            EventKind::LogStartMoved,
+            EventKind::ReplicaStopped,
+            EventKind::HighWatermarkAdopted,
+        ]
     }
 
     fn inspect(&mut self, inside: Inside<'_>, _: &mut Found) {
@@ -63,6 +80,7 @@ impl Inspect for LogsAreMaintained {
         for event in inside.events.iter().filter(|it| kinds.contains(&it.kind())) {
             match (event, event.partition().filter(|id| *id != TopicPartition::METADATA)) {
                 (_, None) => {}
+                (Event::HighWatermarkAdopted { to, .. }, Some(id)) => self.adopts(inside.node, id, *to),
                 (Event::ReplicaStopped { .. }, Some(id)) => {
                     *self.stops.entry((inside.node, id)).or_default() += 1
                 }
@@ -106,9 +124,13 @@ impl Inspect for LogsAreMaintained {
         };
         let changes = self.changes.entry(node).or_default();
         *changes += outside.events.iter().filter(is_cut).count() as u64;
+        let changes = *changes;
         for event in outside.events {
             if let Event::Truncated { partition, to, .. } = *event {
                 self.truncations.entry((node, partition)).or_default().push((to, outside.now.wall));
+            }
+            if let Event::HighWatermarkAdopted { partition, to, .. } = *event {
+                self.adopts(node, partition, to);
             }
         }
         let Some(now) = outside.rest else { return };
@@ -119,7 +141,7 @@ impl Inspect for LogsAreMaintained {
                 [unsaved_high_watermark(outside, it), expired_segment(outside, it, truncations(it.id))]
             })
             .flatten();
-        let due = due.map(|(chore, patience)| ((chore, *changes), patience.saturating_add(MARGIN)));
+        let due = due.map(|(chore, patience)| ((chore, changes), patience.saturating_add(MARGIN)));
         if let Some((((id, chore, _), _), waited)) = self.overdue.look(node, now, due) {
             tell(node, id, chore, waited, found);
         }
@@ -173,7 +195,7 @@ fn of_checkpoints(broker: &Broker, index: usize, disk: Option<&Disk>, due: &mut 
     let files: [(FileKind, &'static str, fn(&Partition) -> Offset, Duration); 3] = [
         (
             FileKind::HighWatermarks,
-            "save the high watermark",
+            SAVE_HIGH_WATERMARK,
             Partition::high_watermark,
             config.replica_high_watermark_checkpoint_interval_ms,
         ),
@@ -229,7 +251,7 @@ fn unsaved_high_watermark(outside: &Outside<'_>, log: &ShownLog<'_>) -> Option<(
     let file = String::from_utf8(log.read("../replication-offset-checkpoint")?).ok()?;
     let saved: Option<u64> = file.lines().find_map(|it| it.strip_prefix(&row)?.parse().ok());
     let interval = outside.first_config.replica_high_watermark_checkpoint_interval_ms;
-    (saved < Some(log.high_watermark.0)).then_some(((log.id, "save the high watermark", saved), interval))
+    (saved < Some(log.high_watermark.0)).then_some(((log.id, SAVE_HIGH_WATERMARK, saved), interval))
 }
 
 /// The chore of Apache Kafka whose oldest segment is past its retention.
@@ -259,4 +281,28 @@ fn expired_segment(
         .iter()
         .all(is_old)
         .then_some((chore, config.log_retention_check_interval_ms.max(first)))
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::time::Instant;
+
+    use super::*;
+    use crate::judge::testing::{P, b};
+
+    #[test]
+    fn only_a_high_watermark_that_falls_to_the_saved_one_ends_the_chore() {
+        for (chore, adopted, is_overdue) in [
+            (SAVE_HIGH_WATERMARK, 43, false),
+            (SAVE_HIGH_WATERMARK, 44, true),
+            ("flush the records", 43, true),
+        ] {
+            let (mut check, second) = (LogsAreMaintained::default(), Duration::from_secs(1));
+            let due = [(((P, chore, Some(43)), 0), second)];
+            check.overdue.look(b(1), Instant::ZERO, due);
+            check.adopts(b(1), P, Offset(adopted));
+            let found = check.overdue.look(b(1), Instant::ZERO + second * 2, due);
+            assert_eq!(found.is_some(), is_overdue, "{chore}, {adopted}");
+        }
+    }
 }

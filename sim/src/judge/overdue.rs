@@ -28,6 +28,13 @@ impl<Duty: Ord + Clone> Overdue<Duty> {
         }
     }
 
+    /// Takes the news that some duties are not due, between two looks.
+    pub fn release(&mut self, node: NodeId, is_released: impl Fn(&Duty) -> bool) {
+        if let Some(known) = self.0.get_mut(&node) {
+            known.retain(|duty, _| !is_released(duty));
+        }
+    }
+
     /// Takes all duties that are due at a look, each with the time that the server has for it. Returns the least of those
     /// that have become overdue, and how long it has been due. No duty is returned twice.
     pub fn look(
