@@ -360,7 +360,7 @@ impl Application {
         }
         match (self.plan.result, &self.group) {
             (WorkResult::Commit, Some(group)) => {
-                let unread = unread_by_group(scene, group)?;
+                let unread = unread_by_group(scene, INFO.name, group)?;
                 // In a stable group, `groups_become_stable` looks after partitions without an owner.
                 let groups = &scene.cluster.groups;
                 let is_stable = groups.group(group).is_some_and(|it| it.state == GroupState::Stable);

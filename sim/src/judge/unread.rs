@@ -60,14 +60,16 @@ pub(crate) fn positions_of_group<'a>(
 }
 
 /// The first record that a group can read and has not committed.
-pub(crate) fn unread_by_group(scene: Scene<'_>, id: &GroupId) -> Option<UnreadRecord> {
-    let mut members = scene
+pub(crate) fn unread_by_group(scene: Scene<'_>, check: &str, id: &GroupId) -> Option<UnreadRecord> {
+    let members = scene
         .setup
         .clients
         .iter()
         .filter(|client| client.member.as_ref().is_some_and(|member| member.group == *id));
-    let isolated = members.any(|client| client.read_committed);
-    positions_of_group(scene, id).find_map(|it| unread_in(scene, it.partition, it.next, isolated))
+    let isolated = members.clone().any(|client| client.read_committed);
+    let waits = |input| members.clone().any(|it| scene.restores_behind_skipped_marker(check, it.node, input));
+    positions_of_group(scene, id)
+        .find_map(|it| unread_in(scene, it.partition, it.next, isolated).filter(|it| !waits(it.partition)))
 }
 
 /// The first record that a consumer can read in one of its partitions and has not read.

@@ -1,6 +1,6 @@
 //! A transaction ends while its coordinator knows no leader for one of its partitions.
 
-use std::ops::Range;
+use std::{collections::BTreeMap, ops::Range};
 
 use trial_model::{
     event::{Event, ReplicaRole},
@@ -32,6 +32,8 @@ pub(crate) struct SkippedMarkers {
     /// The offset of the newest election. Every controller reports it.
     newest: Offset,
     skipped: Vec<Skipped>,
+    /// The stores that are being restored, by processor and input: the changelog, and how far it must be read.
+    restoring: BTreeMap<(NodeId, TopicPartition), (TopicPartition, Offset)>,
 }
 
 #[derive(PartialEq)]
@@ -64,6 +66,12 @@ impl SkippedMarkers {
                 self.look_at(cluster, node);
             }
             Event::MetadataApplied { .. } | Event::TransactionsLoaded { .. } => self.look_at(cluster, node),
+            Event::StoreRestoring { partition, changelog, end } => {
+                self.restoring.insert((node, *partition), (*changelog, *end));
+            }
+            Event::StoreRestored { partition, .. } | Event::StoreClosed { partition, .. } => {
+                self.restoring.remove(&(node, *partition));
+            }
             _ => {}
         }
     }
@@ -114,6 +122,25 @@ impl Scene<'_> {
         let is_skipped = here.any(|it| id.is_none_or(|id| *id == it.id) || is_open(it));
         self.grants(&EXCUSE, is_skipped && !self.setup.has_zookeeper())
     }
+
+    /// Whether a processor cannot read `input`, because the restoration of its store waits for a skipped marker.
+    pub(crate) fn restores_behind_skipped_marker(
+        &self,
+        check: &str,
+        client: NodeId,
+        input: TopicPartition,
+    ) -> bool {
+        let markers = &self.history.skipped_markers;
+        let Some(&(changelog, end)) = markers.restoring.get(&(client, input)) else { return false };
+        let Some(log) = self.cluster.partition(changelog).map(|it| &it.transactions) else { return false };
+        let is_open = |it: &Skipped| {
+            log.has_gaps()
+                || log.first_open().is_some_and(|(producer, first, _)| producer == it.producer && first < end)
+        };
+        let waits = self.setup.client(client).is_some_and(|it| it.read_committed)
+            && markers.skipped.iter().any(|it| it.partition == changelog && is_open(it));
+        self.grants(&EXCUSE, waits && !self.setup.demands(check))
+    }
 }
 
 #[cfg(test)]
@@ -123,33 +150,48 @@ mod tests {
     use super::*;
     use crate::{judge::testing::*, trace::world_event::Phase};
 
+    /// A transaction from @0 commits. With `applied` 1, its coordinator knows no leader.
+    fn commits(bench: &mut Bench, applied: u64) {
+        bench.leads_transactions(2, 1).txn_state(2, 1, Ongoing, 7, 3);
+        bench.append_as(b(1), ReplicaRole::Leader, P, 0, 1, 5, stamp(7, 3, 0)).hw(1, 1, 1, &[1]);
+        let (state, at) = (Box::new(bench.state(None, 2, &[1])), bench.next_record());
+        bench.say(
+            c(1),
+            Event::LeaderElected { partition: P, from: Some(b(1)), state, unclean: false, at, active: true },
+        );
+        bench.elect(1, 3, &[1]).leads(1, 3);
+        let end = Offset(at.0 + applied);
+        bench.say(
+            b(2),
+            Event::MetadataApplied { end, epoch: LeaderEpoch(1), fingerprint: 0, from_snapshot: false },
+        );
+        bench.txn_state(2, 1, PrepareCommit, 7, 4).txn_state(2, 1, CompleteCommit, 7, 4);
+    }
+
     /// The partition has a leader again before the transaction ends. Only the metadata of the coordinator counts.
     #[test]
     fn only_a_coordinator_that_knows_no_leader_may_skip_a_marker() {
         for (applied, reported) in [(0, 1), (1, 0), (2, 1)] {
             let mut bench = Bench::of("no_hanging_transactions").begun();
-            bench.leads_transactions(2, 1).txn_state(2, 1, Ongoing, 7, 3);
-            bench.append_as(b(1), ReplicaRole::Leader, P, 0, 1, 5, stamp(7, 3, 0)).hw(1, 1, 1, &[1]);
-            let (state, at) = (Box::new(bench.state(None, 2, &[1])), bench.next_record());
-            bench.say(
-                c(1),
-                Event::LeaderElected {
-                    partition: P,
-                    from: Some(b(1)),
-                    state,
-                    unclean: false,
-                    at,
-                    active: true,
-                },
-            );
-            bench.elect(1, 3, &[1]).leads(1, 3);
-            let end = Offset(at.0 + applied);
-            bench.say(
-                b(2),
-                Event::MetadataApplied { end, epoch: LeaderEpoch(1), fingerprint: 0, from_snapshot: false },
-            );
-            bench.txn_state(2, 1, PrepareCommit, 7, 4).txn_state(2, 1, CompleteCommit, 7, 4);
+            commits(&mut bench, applied);
             assert_eq!(bench.phase(Phase::Settle).wait(60).unsettled().len(), reported, "{applied}");
+        }
+    }
+
+    #[test]
+    fn only_a_restoration_that_needs_the_skipped_marker_may_wait() {
+        let (check, input) = ("consumers_reach_the_end", TopicPartition { partition: 7, ..P });
+        for (applied, end, isolated, may_wait) in
+            [(1, 1, true, true), (2, 1, true, false), (1, 0, true, false), (1, 1, false, false)]
+        {
+            let mut bench = Bench::with(check, |setup| setup.clients[1].read_committed = isolated).begun();
+            let waits = |bench: &Bench, id| bench.judge.scene().restores_behind_skipped_marker(check, C1, id);
+            commits(&mut bench, applied);
+            bench.say(C1, Event::StoreRestoring { partition: input, changelog: P, end: Offset(end) });
+            assert_eq!(waits(&bench, input), may_wait, "{applied}, {end}, {isolated}");
+            assert!(!waits(&bench, P), "another input");
+            bench.say(C1, Event::StoreClosed { partition: input, lost: true });
+            assert!(!waits(&bench, input));
         }
     }
 }
