@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::judge::state::{Lookup, groups::OwnedPartitions};
 
 declare! {
     safety(pending_offsets_are_fenced, "WB-TxnOffsets").about_groups().early();
@@ -62,9 +62,12 @@ impl Check for PendingOffsetsAreFenced {
                 }
                 self.pending.insert((group.clone(), *id), (*producer, scene.at));
                 let Some(client) = self.clients.get(producer) else { return };
-                let since = groups.owner(*client).map(|it| it.since);
-                let Some(now) =
-                    groups.holders(group, *id).find(|it| it.node != *client && Some(it.since) > since)
+                let own = groups.owner(*client);
+                // A member that was paused learns late of the assignment of an old generation.
+                let is_later = |it: &OwnedPartitions| {
+                    own.is_none_or(|own| it.since > own.since && it.generation >= own.generation)
+                };
+                let Some(now) = groups.holders(group, *id).find(|it| it.node != *client && is_later(it))
                 else {
                     return;
                 };
