@@ -31,7 +31,9 @@ impl Check for SharedRecordsStayDone {
         };
         // A record that the coordinator has forgotten must not hide one that it knows.
         let done = log.records.range(offsets(records)).filter(is_done);
-        let Some((offset, record)) = done.min_by_key(|(_, it)| it.forgotten_at) else { return };
+        let Some((offset, record)) = done.min_by_key(|(_, it)| (it.is_outranked(), it.forgotten_at)) else {
+            return;
+        };
         found.report_unless(
             scene.excuse(|scene| {
                 scene.has_lost_share_state(INFO.name, Some(log))

@@ -68,6 +68,10 @@ pub struct SharedRecord {
     pub written_at: Option<Instant>,
     /// When its share coordinator has forgotten that, unless a final state was written since.
     pub forgotten_at: Option<Instant>,
+    /// The highest count of deliveries that was written with a final state.
+    pub(crate) ended_in: u16,
+    /// The highest one with which a leader has released it. The state with the higher count wins.
+    pub(crate) released_in: u16,
     /// When it was first delivered.
     pub delivered_at: Instant,
     /// Whether a final state was written after its last delivery.
@@ -157,6 +161,7 @@ impl Shares {
                     log.replaced = log.replaced.or(in_use).filter(|_| at.is_some());
                     (log.reset_at, log.fruitless_calls) = (now, 0);
                     log.has_start &= at.is_some();
+                    log.records.values_mut().for_each(|it| (it.ended_in, it.released_in) = (0, 0));
                 }
             }
             Event::ShareInitializing { attempt: None, .. } => log.unnumbered_initializations += 1,
@@ -205,18 +210,21 @@ impl Shares {
                 let open = log.leaders.entry(node).or_default().open.range_mut(offsets(&records));
                 open.filter(|(_, it)| it.hold == Hold::Held).for_each(|(_, it)| it.hold = Hold::Returning);
                 log.end_records(node, &records, false);
+                log.release(&records);
             }
             Event::ShareWritten { records, error, is_late, .. } => {
                 let hold = if error.is_some() { Hold::Held } else { Hold::Free };
                 if error.is_none() {
                     log.goes_on(true);
                     log.has_start = true;
+                    log.release(&records);
                 }
                 log.deliveries(node, &records)
                     .filter(|it| it.hold == Hold::Returning && !is_late)
                     .for_each(|it| it.hold = hold);
                 if error.is_none() && records.state.is_final() {
                     log.records.range_mut(offsets(&records)).for_each(|(_, it)| {
+                        it.ended_in = it.ended_in.max(records.deliveries);
                         (it.written_at, it.forgotten_at, it.is_settled) =
                             (it.written_at.or(Some(now)), None, true)
                     });
@@ -266,6 +274,15 @@ impl SharedLog {
         let (range, count) = (offsets(records), records.deliveries);
         let open = self.leaders.get_mut(&node).map(|it| it.open.range_mut(range));
         open.into_iter().flatten().map(|(_, it)| it).filter(move |it| it.count == count)
+    }
+
+    /// Notes a state that is not final. It may be written although its leader never learns so.
+    fn release(&mut self, records: &StateBatch) {
+        if !records.state.is_final() {
+            for (_, it) in self.records.range_mut(offsets(records)) {
+                it.released_in = it.released_in.max(records.deliveries);
+            }
+        }
     }
 
     /// Notes a final state. With `is_sure` the leader cannot take it back.
