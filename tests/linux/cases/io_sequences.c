@@ -4,7 +4,9 @@
 enum { PAIRS = 3, PIPE = 0, STREAM, DATAGRAM, PACKETS, TCP, KINDS };
 static struct { int kind, ends[2]; } pairs[PAIRS];
 static int draw(int below) { return random() % below; }
-static int by_descriptor(const void *a, const void *b) { return ((int *)a)[1] - ((int *)b)[1]; }
+static int by_descriptor(const void *a, const void *b) {
+  return ((const struct epoll_event *)a)->data.fd - ((const struct epoll_event *)b)->data.fd;
+}
 
 /* Waits until the peer has taken or rejected what a TCP socket has sent. */
 static void settle(int s, int peer) {

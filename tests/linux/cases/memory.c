@@ -17,7 +17,9 @@ CASE(mapping) {
   SHOW(munmap(it + 1, 1)), SHOW(munmap(it, 0)), SHOW(munmap(it, -PAGE)), SHOW(munmap(it + PAGE, 1)), SHOW(munmap(it + PAGE, 1));
   SHOW(mprotect(it + 1, 1, 0)), SHOW(mprotect(it, 1, 0x100)), SHOW(mprotect(it, 0, 0)), SHOW(mprotect(it, 3 * PAGE, PROT_READ));
   SHOW(is_writable(it)), SHOW(is_writable(it + 2 * PAGE)), SHOW(is_mapped(it + PAGE)), SHOW(mincore(it, 1, BAD));
-  SHOW(map(it + PAGE, 1, 0) == it + PAGE), SHOW(pkey_alloc(1, 0));
+  SHOW(map(it + PAGE, 1, 0) == it + PAGE);
+  /* On arm64, the error is ENOSYS in Linux 6.1 and EINVAL in 6.12. */
+  X86_OR(SHOW(pkey_alloc(1, 0)), SHOW(pkey_alloc(1, 0) < 0));
   it = map(0, 1, MAP_SHARED), IN_CHILD(*it = 2), SHOW(*it);
   it = sbrk(2 * PAGE), SHOW(is_writable(it + PAGE)), SHOW(brk(it)), SHOW(is_writable(it + PAGE));
 }
