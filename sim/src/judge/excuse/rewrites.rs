@@ -34,7 +34,7 @@ struct Rewrite {
     offsets: Range<Offset>,
     /// Whether another replica had some of the lost records.
     was_copied: bool,
-    /// The follower that has the other records, while nobody can have read them. Its truncation ends the rewrite.
+    /// The follower with the diverged records, until it leads or its high watermark passes them. Its truncation ends the rewrite.
     unread_on: Option<NodeId>,
 }
 
