@@ -45,6 +45,14 @@ struct Skipped {
     is_decided: bool,
 }
 
+impl Skipped {
+    /// Whether its transaction may be the first open one, and keep the last stable offset below `end`.
+    fn holds_readers_up(&self, partition: &Partition, end: Offset) -> bool {
+        let log = &partition.transactions;
+        log.may_be_open(self.producer, end) && log.first_open().is_none_or(|first| first.0 == self.producer)
+    }
+}
+
 impl SkippedMarkers {
     /// Processes an event, after the judge has applied it.
     #[inline]
@@ -114,10 +122,7 @@ impl Scene<'_> {
     /// Whether a marker of this id was skipped in a partition, or one of another id whose transaction still holds readers up.
     /// Without an id, any marker.
     pub(super) fn has_skipped_marker(&self, partition: &Partition, id: Option<&TransactionalId>) -> bool {
-        let is_open = |it: &Skipped| {
-            partition.transactions.has_gaps()
-                || partition.transactions.first_open().is_some_and(|open| open.0 == it.producer)
-        };
+        let is_open = |it: &Skipped| it.holds_readers_up(partition, Offset(u64::MAX));
         let mut here = self.history.skipped_markers.skipped.iter().filter(|it| it.partition == partition.id);
         let is_skipped = here.any(|it| id.is_none_or(|id| *id == it.id) || is_open(it));
         self.grants(&EXCUSE, is_skipped && !self.setup.has_zookeeper())
@@ -132,13 +137,9 @@ impl Scene<'_> {
     ) -> bool {
         let markers = &self.history.skipped_markers;
         let Some(&(changelog, end)) = markers.restoring.get(&(client, input)) else { return false };
-        let Some(log) = self.cluster.partition(changelog).map(|it| &it.transactions) else { return false };
-        let is_open = |it: &Skipped| {
-            log.has_gaps()
-                || log.first_open().is_some_and(|(producer, first, _)| producer == it.producer && first < end)
-        };
+        let Some(log) = self.cluster.partition(changelog) else { return false };
         let waits = self.setup.client(client).is_some_and(|it| it.read_committed)
-            && markers.skipped.iter().any(|it| it.partition == changelog && is_open(it));
+            && markers.skipped.iter().any(|it| it.partition == changelog && it.holds_readers_up(log, end));
         self.grants(&EXCUSE, waits && !self.setup.demands(check))
     }
 }

@@ -1,6 +1,6 @@
 //! The transactions in the committed log of a partition, and the states of transactional ids at their coordinators.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
 use rustc_hash::FxHashSet;
 use trial_model::{
@@ -53,8 +53,8 @@ pub struct LoggedTransactions {
     appended: BTreeMap<Offset, TransactionResult>,
     /// The end of the last batch that was looked at.
     end: Option<Offset>,
-    /// Whether some committed batches are unknown, such as those of a leader whose log could not be followed.
-    has_gaps: bool,
+    /// From the first to the last committed batch that is unknown, such as those of a leader whose log could not be followed.
+    gaps: Option<Range<Offset>>,
 }
 
 impl LoggedTransactions {
@@ -67,7 +67,7 @@ impl LoggedTransactions {
     /// The open transaction with the first record: its producer, the offset of that record, and when it was committed.
     /// `None` also if a marker may be unknown.
     pub fn first_open(&self) -> Option<(ProducerId, Offset, Instant)> {
-        let first = self.open.iter().min_by_key(|(_, at)| **at).filter(|_| !self.has_gaps);
+        let first = self.open.iter().min_by_key(|(_, at)| **at).filter(|_| !self.has_gaps());
         first.map(|(producer, at)| (*producer, self.entries[*at].base, self.entries[*at].at))
     }
 
@@ -100,14 +100,25 @@ impl LoggedTransactions {
 
     /// Whether some committed batches are unknown. What a consumer can read there is unknown, too.
     pub fn has_gaps(&self) -> bool {
-        self.has_gaps
+        self.gaps.is_some()
+    }
+
+    /// Whether a transaction of a producer may be open that began before `end`. In a gap, its records may be unknown.
+    pub(crate) fn may_be_open(&self, producer: ProducerId, end: Offset) -> bool {
+        let is_marker =
+            |it: &&LoggedEntry| it.producer == Some(producer) && it.is == TransactionalBatch::Control;
+        let may_hide_it = |gaps: &Range<Offset>| {
+            gaps.start < end && self.entries.iter().rfind(is_marker).is_none_or(|it| it.base < gaps.end)
+        };
+        self.open.get(&producer).is_some_and(|at| self.entries[*at].base < end)
+            || self.gaps.as_ref().is_some_and(may_hide_it)
     }
 
     /// The first offset from `from` on and before `to` that a consumer can read. Markers are never read. With
     /// `committed`, neither are records of aborted transactions, and nothing after the first record of an open one.
     pub fn next_readable(&self, from: Offset, to: Offset, committed: bool) -> Option<Offset> {
         let to = self.first_open().filter(|_| committed).map_or(to, |(_, first, _)| first.min(to));
-        if self.has_gaps && !self.entries.is_empty() {
+        if self.has_gaps() && !self.entries.is_empty() {
             return None;
         }
         let mut next = from;
@@ -162,7 +173,7 @@ impl LoggedTransactions {
     ) {
         for batch in grown {
             self.cut(batch.base);
-            self.has_gaps |= self.end.is_some_and(|end| end != batch.base);
+            self.reached(batch.base);
             self.end = Some(batch.end);
             let producer = batch.producer.map(|stamp| stamp.id).filter(|id| transactional.contains(id));
             let mut entry = LoggedEntry {
@@ -190,7 +201,10 @@ impl LoggedTransactions {
     /// Everything before the high watermark is committed. If the leader's log could not be followed, some of its batches
     /// are unknown.
     pub(super) fn reached(&mut self, high_watermark: Offset) {
-        self.has_gaps |= self.end.is_some_and(|end| end < high_watermark);
+        if let Some(end) = self.end.filter(|end| *end < high_watermark) {
+            let gaps = self.gaps.get_or_insert(end..high_watermark);
+            *gaps = gaps.start.min(end)..gaps.end.max(high_watermark);
+        }
     }
 
     fn end_transaction(&mut self, producer: ProducerId, result: TransactionResult, marker: Offset) {
@@ -406,6 +420,17 @@ mod tests {
             log.reached(Offset(high_watermark));
             assert_eq!(log.next_readable(Offset(3), Offset(6), true), readable);
         }
+    }
+
+    #[test]
+    fn a_gap_hides_only_transactions_that_have_no_marker_after_it() {
+        let mut log = log();
+        log.reached(Offset(8));
+        assert!(log.may_be_open(TWO, Offset(7)));
+        assert!(!log.may_be_open(TWO, Offset(6)), "the gap begins later");
+        log.marked(Offset(8), TransactionResult::Commit);
+        log.committed(Instant(8), &[batch(8, 9, TWO, true)], &[TWO].into_iter().collect());
+        assert!(!log.may_be_open(TWO, Offset(9)));
     }
 
     /// An unclean leader lacks the log, and the next one has it.
