@@ -64,8 +64,18 @@ impl Check for PendingOffsetsAreFenced {
                 let Some(client) = self.clients.get(producer) else { return };
                 let own = groups.owner(*client);
                 // A member that was paused learns late of the assignment of an old generation.
-                let is_later = |it: &OwnedPartitions| {
-                    own.is_none_or(|own| it.since > own.since && it.generation >= own.generation)
+                let is_member = |it: &OwnedPartitions| {
+                    groups.group(group).is_some_and(|known| known.members.contains(&it.member))
+                };
+                let is_later = |it: &OwnedPartitions| match own {
+                    None => true,
+                    Some(own) if it.since > own.since => it.generation >= own.generation,
+                    Some(own) => {
+                        it.generation > own.generation
+                            && own.partitions.contains(id)
+                            && is_member(it)
+                            && !is_member(own)
+                    }
                 };
                 let Some(now) = groups.holders(group, *id).find(|it| it.node != *client && is_later(it))
                 else {
@@ -119,6 +129,39 @@ impl Check for PendingOffsetsAreFenced {
                 });
             }
             _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{
+        event::GroupState,
+        units::{Offset, ProducerEpoch},
+    };
+
+    use super::*;
+    use crate::judge::testing::*;
+
+    /// The group has removed C1. It learns of its old assignment before or after the new owner learns of its own.
+    #[test]
+    fn only_the_offsets_of_the_removed_member_are_reported() {
+        for assignments in [[(C1, 1), (C9, 2)], [(C9, 2), (C1, 1)]] {
+            for (sender, fired) in [(C1, 1), (C9, 0)] {
+                let mut bench = Bench::of(INFO.name).begun();
+                bench.internal(G, "__consumer_offsets", false).coordinates(1, 1);
+                bench.group(1, 1, GroupState::Stable, 1, &[C1]).group(1, 1, GroupState::Stable, 2, &[C9]);
+                for (client, generation) in assignments {
+                    bench.wait(1).owns(client, generation, &[P]);
+                }
+                let (group, producer, epoch) = (GROUP.into(), ProducerId(7), ProducerEpoch(0));
+                bench.say(sender, Event::ProducerEpochRaised { id: producer, epoch });
+                bench.say(
+                    b(1),
+                    Event::OffsetPending { group, partition: P, offset: Offset(1), producer, epoch },
+                );
+                assert_eq!(bench.fired(), fired, "{sender} after {assignments:?}");
+            }
         }
     }
 }
