@@ -42,7 +42,7 @@ impl<'a> Ledger<'a> {
         let mut ledger = Ledger {
             scene,
             produced: Vec::new(),
-            unplaced: sending.unplaced(up, scene.at),
+            unplaced: Vec::new(),
             origins: Origins::new(scene.history, reading),
             sighted: Vec::new(),
             copies: Vec::new(),

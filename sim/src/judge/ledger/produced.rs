@@ -125,7 +125,7 @@ impl Sending {
     }
 
     /// In no particular order.
-    pub(super) fn unplaced(&self, up: Instant, until: Instant) -> Vec<UnplacedRecord> {
+    fn unplaced(&self, up: Instant, until: Instant) -> Vec<UnplacedRecord> {
         let state = ProducedState::Pending;
         let blocked =
             self.blocked.iter().map(|(&(node, _), &from)| UnplacedRecord { node, state, from, until });
@@ -161,6 +161,7 @@ impl Ledger<'_> {
                 until,
             });
         }
+        self.unplaced = sending.unplaced(first_ack, scene.at);
         if !scene.setup.programs.is_empty() {
             self.enter_retries();
             self.enter_sightings();
