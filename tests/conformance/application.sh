@@ -21,7 +21,7 @@ begin() {
   trap stop EXIT
   javac -nowarn -d "$WORK/classes" -cp "$jars/*" "$here/$1"
   for name in broker-1 broker-2 broker-3 controller-1 controller-2 controller-3; do node start "$name"; done
-  python3 "$here/../asking.py" create ready
+  python3 "$here/../asking.py" create ready || { node logs; exit 1; }
 }
 stop() {
   cat "$WORK"/*.pid 2>/dev/null | xargs -r kill -9 2>/dev/null || true

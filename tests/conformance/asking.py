@@ -1,6 +1,7 @@
 """Asks a cluster with nothing but sockets, for clients that cannot.
 
-    asking.py create TOPIC        three partitions, three replicas; waits until there are brokers for them
+    asking.py create TOPIC        three partitions, three replicas; waits for the brokers, and then as `settled` does
+    asking.py settled TOPIC       waits until each broker lists all brokers, and a leader and a full ISR for each partition
     asking.py coordinator GROUP   prints the number of the broker that looks after it
     asking.py transactions ID     the same for a transactional id
     asking.py operator USER       allows the user to describe and change the settings of brokers
@@ -13,8 +14,12 @@ import socket
 import struct
 import sys
 import time
+from collections.abc import Callable
 
 import secured
+
+# In seconds.
+PATIENCE = 120
 
 
 def string(text):
@@ -42,9 +47,9 @@ def connected(host: str, port: int) -> socket.socket:
     return peer
 
 
-def one_that_answers(key, version, body):
+def one_that_answers(key, version, body, addresses: str = ""):
     """What the first broker that answers says, without the correlation id; none if none does."""
-    for address in os.environ["BOOTSTRAP"].split(","):
+    for address in (addresses or os.environ["BOOTSTRAP"]).split(","):
         host, port = address.rsplit(":", 1)
         try:
             with connected(host, int(port)) as peer:
@@ -62,15 +67,40 @@ def ask(key, version, body):
     return answer
 
 
+def wait_while(obstacle: Callable[[], str | None]) -> None:
+    end = time.monotonic() + PATIENCE
+    while why := obstacle():
+        if time.monotonic() > end:
+            sys.exit(f"after {PATIENCE} s: {why}")
+        time.sleep(0.2)
+
+
 def create(topic):
     body = struct.pack(">i", 1) + string(topic) + struct.pack(">ihii", 3, 3, 0, 0) + struct.pack(">ib", 30_000, 0)
-    for _ in range(60):
+
+    def obstacle() -> str | None:
+        if (answer := one_that_answers(19, 2, body)) is None:
+            return "no broker answers"
         # Throttle time, one topic: its name and the error.
-        error = struct.unpack_from(">h", ask(19, 2, body), 4 + 4 + 2 + len(topic))[0]
-        time.sleep(0.5)
-        if error in (0, 36):
-            return
-    sys.exit(f"error {error}")
+        error = struct.unpack_from(">h", answer, 4 + 4 + 2 + len(topic))[0]
+        return None if error in (0, 36) else f"{topic} is not created: error {error}"
+
+    wait_while(obstacle)
+    settled(topic)
+
+
+def settled(topic: str) -> None:
+    addresses = os.environ["BOOTSTRAP"].split(",")
+
+    def obstacle() -> str | None:
+        for address in addresses:
+            brokers, partitions = metadata(topic, address)
+            is_whole = partitions and all(leader >= 0 and isr == replicas for leader, replicas, isr in partitions)
+            if brokers < len(addresses) or not is_whole:
+                return f"{address} lists {brokers} brokers, and for {topic} (leader, replicas, in sync): {partitions}"
+        return None
+
+    wait_while(obstacle)
 
 
 def operator(user: str) -> None:
@@ -101,26 +131,32 @@ def transactions(transactional_id):
     print(coordinator_of(transactional_id, 1))
 
 
-def leaders(topic):
-    """How many partitions of a topic have a leader, as the first broker that answers knows."""
-    answer = one_that_answers(3, 0, struct.pack(">i", 1) + string(topic))
+def metadata(topic: str, addresses: str = "") -> tuple[int, list[tuple[int, int, int]]]:
+    """The number of brokers, and for each partition its leader and the numbers of replicas and of those in sync."""
+    answer = one_that_answers(3, 0, struct.pack(">i", 1) + string(topic), addresses)
     if answer is None:
-        return 0
-    at = 4
-    for _ in range(struct.unpack_from(">i", answer)[0]):
+        return 0, []
+    (brokers,), at = struct.unpack_from(">i", answer), 4
+    for _ in range(brokers):
         # A broker: its number, host and port.
         at += 4 + 2 + struct.unpack_from(">h", answer, at + 4)[0] + 4
     # One topic: its error and name, and its partitions: error, number, leader, replicas, in-sync replicas.
     at += 4 + 2 + 2 + len(topic)
-    (partitions,), at = struct.unpack_from(">i", answer, at), at + 4
-    led = 0
-    for _ in range(partitions):
-        led += struct.unpack_from(">i", answer, at + 2 + 4)[0] >= 0
-        at += 2 + 4 + 4
-        for _ in range(2):
-            at += 4 + 4 * struct.unpack_from(">i", answer, at)[0]
-    return led
+    (count,), at = struct.unpack_from(">i", answer, at), at + 4
+    partitions = []
+    for _ in range(count):
+        leader, replicas = struct.unpack_from(">ii", answer, at + 2 + 4)
+        at += 2 + 4 + 4 + 4 + 4 * replicas
+        (isr,) = struct.unpack_from(">i", answer, at)
+        at += 4 + 4 * isr
+        partitions.append((leader, replicas, isr))
+    return brokers, partitions
+
+
+def leaders(topic):
+    """How many partitions of a topic have a leader, as the first broker that answers knows."""
+    return sum(leader >= 0 for leader, _, _ in metadata(topic)[1])
 
 
 if __name__ == "__main__":
-    {"create": create, "coordinator": coordinator, "transactions": transactions, "operator": operator}[sys.argv[1]](sys.argv[2])
+    {it.__name__: it for it in (create, settled, coordinator, transactions, operator)}[sys.argv[1]](sys.argv[2])
