@@ -1,7 +1,7 @@
 """Asks a cluster with nothing but sockets, for clients that cannot.
 
     asking.py create TOPIC        three partitions, three replicas; waits for the brokers, and then as `settled` does
-    asking.py settled TOPIC       waits until each broker lists all brokers, and a leader and a full ISR for each partition
+    asking.py settled TOPIC       waits until each broker lists all brokers, and the topic with leaders and full ISRs
     asking.py coordinator GROUP   prints the number of the broker that looks after it
     asking.py transactions ID     the same for a transactional id
     asking.py operator USER       allows the user to describe and change the settings of brokers

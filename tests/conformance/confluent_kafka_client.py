@@ -10,6 +10,7 @@ from confluent_kafka.admin import (
     AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ConfigSource, NewTopic,
 )
 
+import asking
 import confluent_kafka_racks
 import confluent_kafka_shares
 import confluent_kafka_transactions
@@ -483,11 +484,9 @@ def configurations():
     def change(key, value, operation):
         entry = ConfigEntry(key, value, incremental_operation=operation)
         change = ConfigResource(ConfigResource.Type.TOPIC, NAME, incremental_configs=[entry])
-        before, end = described(key), time.monotonic() + TIMEOUT
         admin.incremental_alter_configs([change])[change].result(TIMEOUT)
-        time.sleep(0.5)
-        while described(key) == before and time.monotonic() < end:
-            time.sleep(0.1)
+        # A broker that knows a later topic knows the change.
+        asking.create(f"{NAME}-barrier-{time.monotonic_ns()}")
 
     expect(described("retention.ms"), ("604800000", ConfigSource.DEFAULT_CONFIG))
     expect(described("min.insync.replicas"), ("2", ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG))

@@ -1,6 +1,7 @@
 // kafkajs against a cluster. Its consumers are always in groups.
-const { execFileSync, spawn } = require('child_process')
+const { execFile, execFileSync, spawn } = require('child_process')
 const path = require('path')
+const { promisify } = require('util')
 const { Kafka, CompressionTypes, logLevel } = require('kafkajs')
 const security = require('./security.js')
 const transactions = require('./kafkajs_transactions.js')
@@ -28,6 +29,13 @@ const tries = async (feature, what) => {
 const expect = (what, wanted) => {
   const [a, b] = [JSON.stringify(what), JSON.stringify(wanted)]
   if (a !== b) throw new Error(`${a} instead of ${b}`)
+}
+// Its own wait for leaders fails if the broker does not know the topic yet.
+const create = async (name, replicationFactor = 3) => {
+  const topics = [{ topic: name, numPartitions: 3, replicationFactor }]
+  expect(await admin.createTopics({ topics, waitForLeaders: false }), true)
+  await promisify(execFile)('python3', [path.join(__dirname, 'asking.py'), 'settled', name])
+  return name
 }
 const send = async (messages, { acks = -1, compression, idempotent = false, to = topic } = {}) => {
   const producer = kafka.producer({ idempotent, allowAutoTopicCreation: false })
@@ -105,9 +113,7 @@ const main = async () => {
     await admin.connect()
     expect((await admin.describeCluster()).brokers.length, 3)
   })
-  await tries('create topic', async () => {
-    expect(await admin.createTopics({ topics: [{ topic, numPartitions: 3, replicationFactor: 3 }] }), true)
-  })
+  await tries('create topic', () => create(topic))
   for (const [name, acks] of [['0', 0], ['1', 1], ['all', -1]]) {
     await tries(`acks ${name}`, () => send(many('acks'), { acks }))
   }
@@ -169,7 +175,7 @@ const main = async () => {
     expect(killed.exitCode ?? (await new Promise((resolve) => killed.on('close', resolve))), 0)
   })
   await tries('group goes on where it was', async () => {
-    await admin.createTopics({ topics: [{ topic: grouped, numPartitions: 3, replicationFactor: 3 }] })
+    await create(grouped)
     await send([...Array(90).keys()].map((n) => ({ partition: n % 3, value: `${n}` })), { to: grouped })
     const values = await take(`goes on ${topic}`, 40)
     expect(total(await committed(`goes on ${topic}`)), 40)
@@ -225,7 +231,7 @@ const main = async () => {
   // A partition whose only broker is paused has no leader for a while.
   const retry = { initialRetryTime: 100, maxRetryTime: 500, retries: 40 }
   const patient = new Kafka({ ...secured(), clientId: 'conformance', brokers, logLevel: logLevel.NOTHING, retry })
-  await transactions.tried({ kafka: patient, admin, tries, expect, until, topic })
+  await transactions.tried({ kafka: patient, admin, create, tries, expect, until, topic })
   await tries('configurations', async () => {
     const described = async () => {
       const { resources } = await admin.describeConfigs({ resources: [{ type: 2, name: topic }] })
@@ -234,9 +240,8 @@ const main = async () => {
     expect(await described(), '604800000')
     const configEntries = [{ name: 'retention.ms', value: '86400000' }]
     await admin.alterConfigs({ validateOnly: false, resources: [{ type: 2, name: topic, configEntries }] })
-    const end = Date.now() + 30000
-    do await new Promise((resolve) => setTimeout(resolve, 500))
-    while ((await described()) !== '86400000' && Date.now() < end)
+    // A broker that knows a later topic knows the change.
+    await create(`${topic}-barrier`)
     expect(await described(), '86400000')
   })
   await tries('delete topic', () => admin.deleteTopics({ topics: [topic] }))

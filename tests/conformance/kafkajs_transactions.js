@@ -4,12 +4,8 @@ const path = require('path')
 
 const node = (...what) => execFileSync(path.join(__dirname, 'node'), what)
 
-exports.tried = async ({ kafka, admin, tries, expect, until, topic }) => {
-  const created = async (feature, replicationFactor = 3) => {
-    const name = `${topic}-${feature}`
-    await admin.createTopics({ topics: [{ topic: name, numPartitions: 3, replicationFactor }] })
-    return name
-  }
+exports.tried = async ({ kafka, admin, create, tries, expect, until, topic }) => {
+  const created = (feature, replicationFactor) => create(`${topic}-${feature}`, replicationFactor)
   const transactional = async (transactionalId) => {
     const producer = kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })
     await producer.connect()

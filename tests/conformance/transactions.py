@@ -35,7 +35,11 @@ def tried(client, name):
             for partition in range(3):
                 producer.send(to, many(f"{partition} {nth}"), partition)
             producer.commit()
+        # The next transaction begins once the markers of this one are written.
+        producer.begin()
+        producer.send(to, many("open"), 1)
         expect(client.read(to, True), [value for n in range(9) for value in many(f"{n // 3} {n % 3}")])
+        producer.abort()
 
     def aborts():
         to = created("aborted")
@@ -47,7 +51,6 @@ def tried(client, name):
                 producer.abort()
             else:
                 producer.commit()
-        # The next transaction begins once the markers of this one are written.
         producer.begin()
         producer.send(to, many("open"), 1)
         expect(client.read(to, True), many("kept") + many("also kept"))
