@@ -137,6 +137,8 @@ class Conversation:
             time.sleep(0.05)
         if call.api in CHANGES and not (self.cluster.secure and is_refusal(text)):
             self.settle()
+        if call.api == "EndTxn" and '"NONE"' in text:
+            self.await_markers(self.told(call.request)["transactionalId"])
         if call.closes:
             self.cluster.close(call.connection)
         time.sleep(call.pause)
@@ -176,6 +178,12 @@ class Conversation:
                 if time.monotonic() > end:
                     raise SystemExit(f"{self.cluster.name} does not learn of changes")
         self.learn_topics()
+
+    def await_markers(self, transactional_id: str) -> None:
+        """A coordinator answers EndTxn before it writes the markers. If they never come, the next answers show it."""
+        end, request = time.monotonic() + self.patience, {"transactionalIds": [transactional_id]}
+        while "Prepare" in json.dumps(self.change("DescribeTransactions", "0", request)) and time.monotonic() < end:
+            time.sleep(0.05)
 
     def learn_topics(self) -> None:
         self.learn(self.change("Metadata", "12", {"topics": None}))
