@@ -69,6 +69,11 @@ impl Span {
         }
     }
 
+    /// Whether they were acquired or loaded. The others are a gap.
+    fn is_in_flight(&self) -> bool {
+        !self.together.is_empty()
+    }
+
     fn is_held_by(&self, member: &MemberId) -> bool {
         self.state == RecordState::Acquired && self.lock.as_ref().is_some_and(|(owner, _)| owner == member)
     }
@@ -91,12 +96,14 @@ pub struct SharePartition {
     pub(super) start: u64,
     /// They follow each other from `start` on, without gaps.
     pub(super) spans: VecDeque<Span>,
+    /// Whether the log has deleted records in flight. Kafka remembers them until done records move the start.
+    has_deleted: bool,
 }
 
 impl SharePartition {
     /// The records as a share coordinator has them. No member holds any.
     pub fn load(start: Offset, batches: &[StateBatch], rules: &ShareRules) -> SharePartition {
-        let mut loaded = SharePartition { start: start.0, spans: VecDeque::new() };
+        let mut loaded = SharePartition { start: start.0, spans: VecDeque::new(), has_deleted: false };
         for batch in batches {
             let offsets = batch.first.0.max(loaded.end())..batch.last.0 + 1;
             if offsets.is_empty() {
@@ -164,23 +171,45 @@ impl SharePartition {
     /// Moves the start past the records that are done.
     pub fn advance(&mut self) {
         while let Some(done) = self.spans.pop_front_if(|it| it.state.is_final() && it.write.is_none()) {
-            self.start = done.offsets.end;
+            (self.start, self.has_deleted) = (done.offsets.end, false);
         }
     }
 
     /// The log begins at this offset: forgets the records before it.
     pub fn skip_to(&mut self, log_start: Offset) {
         let before = self.split_at(log_start.0);
+        let has_deleted = self.has_deleted || self.spans.range(..before).any(Span::is_in_flight);
         self.spans.drain(..before);
         self.start = self.start.max(log_start.0);
         self.advance();
+        self.has_deleted = has_deleted;
+    }
+
+    /// The offsets of a batch from the start on. A record at or before the first one must be in flight, and so must the last.
+    ///
+    /// `UnknownServerError` is a bug of Kafka: a `NullPointerException` in `fetchSubMapForAcknowledgementBatch`.
+    fn find(&self, batch: &AcknowledgementBatch) -> Result<Range<u64>, ErrorCode> {
+        let start = self.start.cast_signed();
+        let (first, last) = (batch.first.max(start).cast_unsigned(), batch.last.cast_unsigned());
+        let oldest = self.spans.iter().find(|it| it.is_in_flight());
+        if !self.has_deleted && oldest.is_none_or(|it| it.offsets.start > first) {
+            let is_across = batch.first < start;
+            return Err(if is_across {
+                ErrorCode::UnknownServerError
+            } else {
+                ErrorCode::InvalidRecordState
+            });
+        }
+        match self.spans.get(self.spans.partition_point(|it| it.offsets.end <= last)) {
+            Some(span) if span.is_in_flight() => Ok(first..last + 1),
+            _ => Err(ErrorCode::InvalidRequest),
+        }
     }
 
     /// Takes all acknowledgements of a member, or none. Returns the records: `write` must contain those that are no
     /// longer acquired.
     ///
-    /// Refuses records that the member does not hold with `InvalidRecordState`, and records that no member has had with
-    /// `InvalidRequest`.
+    /// Refuses records that the member does not hold with `InvalidRecordState`. `find` has the other errors.
     pub fn acknowledge(
         &mut self,
         member: &MemberId,
@@ -190,16 +219,12 @@ impl SharePartition {
     ) -> Result<Vec<StateBatch>, ErrorCode> {
         let mut runs: Vec<(Range<u64>, Acknowledgement)> = Vec::new();
         for batch in batches.iter().filter(|it| it.last >= self.start.cast_signed()) {
-            let offsets =
-                batch.first.max(self.start.cast_signed()).cast_unsigned()..batch.last.cast_unsigned() + 1;
-            if offsets.end > self.end() && !self.spans.is_empty() {
-                return Err(ErrorCode::InvalidRequest);
-            }
+            let offsets = self.find(batch)?;
             let from = self.spans.partition_point(|it| it.offsets.end <= offsets.start);
             let mut spans = self.spans.range(from..).take_while(|it| it.offsets.start < offsets.end);
             let is_twice = runs.last().is_some_and(|(before, _)| before.end > offsets.start);
             let is_refused = !rules.renews && batch.kinds.contains(&(Acknowledgement::Renew as i8));
-            if self.spans.is_empty() || is_twice || is_refused || !spans.all(|it| it.is_held_by(member)) {
+            if is_twice || is_refused || !spans.all(|it| it.is_held_by(member)) {
                 return Err(ErrorCode::InvalidRecordState);
             }
             add_runs(batch, offsets, &mut runs);

@@ -110,6 +110,12 @@ impl Broker {
                 None if batches.is_empty() => Ok(false),
                 None => self.acknowledge(now, &pending, *partition, batches, effects),
             };
+            // Kafka's handler ends with an exception: it neither reads records nor closes the session.
+            if result == Err(ErrorCode::UnknownServerError) {
+                (pending.response.error, pending.closes) = (result.err(), false);
+                self.shares.pending.insert(caller.connection, pending);
+                return self.finish_share_request(now, caller.connection, effects);
+            }
             pending.writes += usize::from(result == Ok(true));
             pending.response.of(*partition).acknowledge_error = result.err();
         }
@@ -231,6 +237,9 @@ impl Broker {
         else {
             return;
         };
+        if let Some(error) = response.error {
+            response = ShareResponse::refused(error);
+        }
         let key = (group, member);
         if let Some(session) = self.shares.sessions.get_mut(&key).filter(|_| has_read && !closes) {
             for (partition, is_named) in session.partitions.iter_mut() {
