@@ -18,6 +18,7 @@ Action = list[str]
 def sequence(seed: str, with_acls: bool) -> list[Action]:
     """The actions of a sequence. With ACLs, users make most of its calls, and the super user looks at the end."""
     draw = Draw(seed)
+    draw.has_acls = with_acls
     level = draw.transaction_version
     first = (
         [

@@ -37,6 +37,7 @@ class Draw:
         self.transaction_version = self.one(2, 2, 1, 0)
         # Whether classic members and those of KIP-848 meet in a group.
         self.mixes_protocols = False
+        self.has_acls = False
         # What each kind of calls remembers.
         self.memory: dict[str, Any] = {}
 

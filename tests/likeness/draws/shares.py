@@ -48,7 +48,8 @@ def fetch_as(draw: Draw, member: str, wait: int) -> list[str]:
 
 
 def fetch(draw: Draw) -> list[str]:
-    return begin(draw) + fetch_as(draw, draw.one(*MEMBERS), 50)
+    """ACLs may refuse the calls of `begin`. Then this fetch has to wait until the leader has read the state."""
+    return begin(draw) + fetch_as(draw, draw.one(*MEMBERS), 500 if draw.has_acls else 50)
 
 
 def acknowledge(draw: Draw) -> list[str]:
