@@ -295,14 +295,14 @@ mod tests {
         let drawn: Vec<Scenario> =
             (0..many).map(|nth| draw(nth_seed(1, nth), DrawOptions::default())).collect();
         assert!(drawn.iter().all(is_sound));
+        // The cluster brings faults of its own, such as damaged files.
+        let brisk = DrawOptions { tempo: Tempo::Brisk, ..DrawOptions::default() };
+        let own =
+            |nth: u64| drawn[nth as usize].faults.len() - cluster(nth_seed(1, nth), brisk).0.faults.len();
+        let own: Vec<usize> = (0..many).map(own).collect();
+        assert!(own.iter().all(|it| *it <= 5), "{own:?}");
         // Some clusters have no followers, and then sometimes no valid story.
-        // Damaged files and a rack that fails are part of the cluster. So are the troubles of ZooKeeper, operators and security.
-        let is_own = |id: &str| {
-            !["d", "zk", "op", "rack", "spared", "stalled", "sec"].iter().any(|part| id.starts_with(part))
-        };
-        let own = |it: &Scenario| it.faults.iter().filter(|fault| is_own(&fault.id)).count();
-        assert!(drawn.iter().all(|it| own(it) <= 5));
-        assert!(drawn.iter().filter(|it| own(it) == 0).count() as u64 * 10 < many);
+        assert!(own.iter().filter(|it| **it == 0).count() as u64 * 10 < many, "{own:?}");
         let late = |it: &&Scenario| it.faults.iter().any(|fault| matches!(fault.act, Action::Delay(_)));
         assert!(drawn.iter().filter(late).count() as u64 * 5 > many * 2);
         assert_eq!(draw(7, DrawOptions::default()), draw(7, DrawOptions::default()));
