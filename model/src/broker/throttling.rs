@@ -168,7 +168,7 @@ impl Broker {
                 } else if let Some(Response::ShareFetch(fetched)) = &mut response {
                     // As in Kafka, the member has acquired records that it never gets. They wait for the end of their lock.
                     for it in &mut fetched.partitions {
-                        (it.error, it.batches, it.acquired) = Default::default();
+                        (it.error, it.leader, it.batches, it.acquired) = Default::default();
                     }
                 }
                 self.mute(id, excess, effects);
