@@ -12,7 +12,7 @@ use bytes::Bytes;
 use trial_model::{
     disk::{FileKind, FileName},
     event::{Event, EventKind},
-    log::{Log, batch::Batch},
+    log::{Log, batch::Batch, producers::Producers},
     node::Node,
     time::Timestamp,
     units::{LeaderEpoch, NodeId, NodeSet, Offset, ProducerId, TopicPartition},
@@ -66,6 +66,8 @@ struct StoredBatch {
     aborted: bool,
     /// The producer of a transactional batch, and whether it is a control batch.
     transaction: Option<(ProducerId, bool)>,
+    /// Whether it only keeps the end of its segment, and names no producer. Kafka has no batch there.
+    is_placeholder: bool,
     records: Vec<StoredRecord>,
 }
 
@@ -135,9 +137,9 @@ impl Inspect for CompactionKeepsNewest {
                     self.under_way.remove(&key).and_then(|cleaning| {
                         let after = read(inside.disk_of(id), log, cleaning.to)?;
                         let start = log.start().max(floor);
-                        cleaning
-                            .wrong(&after, start, whole)
-                            .or_else(|| cleaning.lost_producer(&after, start, log).filter(|_| whole))
+                        cleaning.wrong(&after, start, whole).or_else(|| {
+                            cleaning.lost_producer(&after, start, log.producers()).filter(|_| whole)
+                        })
                     })
                 }
                 Event::LogStartMoved { to, .. } => {
@@ -274,15 +276,18 @@ impl Compaction {
     }
 
     /// The last batch of a producer stays, if need be without records: a new replica learns the sequence from it (KAFKA-5490).
+    ///
+    /// After a truncation, the state of a producer may name a batch that an earlier compaction has removed.
     fn lost_producer(
         &self,
         after: &[StoredBatch],
         start: Offset,
-        log: &Log,
+        producers: &Producers,
     ) -> Option<(Option<Offset>, String)> {
-        log.producers().iter().find_map(|(id, producer)| {
+        producers.iter().find_map(|(id, producer)| {
             let last = producer.batches.last().filter(|it| it.base >= start && it.end() <= self.to)?;
-            let has = |all: &[StoredBatch]| all.iter().any(|held| held.end == last.end());
+            let has =
+                |all: &[StoredBatch]| all.iter().any(|held| held.end == last.end() && !held.is_placeholder);
             (has(&self.before) && !has(after)).then(|| {
                 (Some(last.base), format!("the batch @{} is gone, the last of producer {id}", last.base))
             })
@@ -383,6 +388,7 @@ fn held(batch: &Batch) -> Option<StoredBatch> {
         horizon: batch.delete_horizon(),
         aborted: false,
         transaction: batch.header().producer.filter(|_| batch.is_transactional()).map(|it| (it.id, control)),
+        is_placeholder: batch.is_placeholder() && batch.header().producer.is_none(),
         records,
     })
 }
@@ -423,6 +429,11 @@ fn with_outcomes(log: &[Batch]) -> Option<Vec<StoredBatch>> {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::{
+        log::producers::ProducerBatch,
+        units::{ProducerEpoch, RecordCount, Sequence},
+    };
+
     use super::*;
 
     const BEGAN: Timestamp = Timestamp(1_000);
@@ -446,6 +457,7 @@ mod tests {
             horizon: None,
             aborted: false,
             transaction: None,
+            is_placeholder: false,
             records,
         }
     }
@@ -500,6 +512,30 @@ mod tests {
         assert!(wrong(before(tombstone()), &gone).is_some_and(|it| it.contains("no compaction had seen")));
         assert!(wrong(before(until(tombstone(), 1_001)), &gone).is_some_and(|it| it.contains("until 1001")));
         assert_eq!(wrong(before(until(tombstone(), 1_000)), &gone), None);
+    }
+
+    #[test]
+    fn a_placeholder_is_not_the_last_batch_of_a_producer() {
+        let mut producers = Producers::new(Offset::ZERO);
+        let last = ProducerBatch {
+            base_sequence: Sequence(0),
+            base: Offset::ZERO,
+            count: RecordCount(1),
+            timestamp: BEGAN,
+        };
+        producers.append(ProducerId(1), ProducerEpoch(0), last);
+        let full = || batch(0, &["a"]);
+        let empty = || without(full(), &[0]);
+        let placeholder = || StoredBatch { is_placeholder: true, ..empty() };
+        for (before, after, is_lost) in [
+            (vec![full()], vec![empty()], false),
+            (vec![full()], vec![placeholder()], true),
+            (vec![empty()], vec![], true),
+            (vec![placeholder()], vec![], false),
+        ] {
+            let cleaning = Compaction { to: Offset(2), began: BEGAN, retention: Default::default(), before };
+            assert_eq!(cleaning.lost_producer(&after, Offset::ZERO, &producers).is_some(), is_lost);
+        }
     }
 
     #[test]
