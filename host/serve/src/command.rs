@@ -168,6 +168,7 @@ pub fn cluster(
 ) -> Result<(), CommandError> {
     memory::give_back();
     let runtime = Runtime::new().map_err(CommandError::System)?;
+    runtime.spawn(memory::trim_heaps());
     runtime.block_on(async {
         let mut signals = Signals::new().map_err(CommandError::System)?;
         let CommandContext { watch, mut orders, say, ending } = context;
@@ -217,6 +218,7 @@ pub fn node(
 ) -> Result<(), CommandError> {
     memory::give_back();
     let runtime = Runtime::new().map_err(CommandError::System)?;
+    runtime.spawn(memory::trim_heaps());
     runtime.block_on(async {
         let mut signals = Signals::new().map_err(CommandError::System)?;
         let CommandContext { watch, mut orders, say, ending } = context;

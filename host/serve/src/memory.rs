@@ -20,3 +20,17 @@ pub(crate) fn give_back() {
         libc::mallopt(libc::M_TRIM_THRESHOLD, GIVEN_BACK);
     }
 }
+
+/// Returns the free pages within glibc's heaps to the system, once a second. Never ends where glibc is used.
+///
+/// By itself glibc shrinks a heap only from its end, so one small buffer there keeps all free pages before it. Each
+/// thread has a heap, and nodes move between threads. So every heap would stay near the largest size that it ever had.
+/// A single heap would avoid that too, but all threads would share its lock.
+pub(crate) async fn trim_heaps() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    loop {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        // SAFETY: `malloc_trim` takes a number, locks each heap, and touches only free memory.
+        unsafe { libc::malloc_trim(0) };
+    }
+}
