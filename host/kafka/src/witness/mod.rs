@@ -87,7 +87,6 @@ struct Server {
     loaded_copies: BTreeMap<String, (TopicPartition, Offset, Offset)>,
     /// Whether the directory that it loads had a clean shutdown.
     is_clean: bool,
-    is_registered: bool,
     /// Whether a broker takes requests.
     serves: bool,
     shuts_down: bool,
@@ -212,9 +211,6 @@ impl Witness {
                     self.of_log(node, METADATA_LOG, directory, &said, events);
                 }
             }
-            // A restarted broker loads the groups of its former process. No client reaches them before it loads them again.
-            Said::Log(name, _, OfLog::Coordinates(_))
-                if name.starts_with(OFFSETS_TOPIC) && !server.is_registered => {}
             Said::Log(name, directory, said) => {
                 self.of_log(node, name, directory, &said, events).unwrap_or_default()
             }
@@ -235,10 +231,7 @@ impl Witness {
                     events.extend(server.logs.values().filter_map(Replica::begins_to_lead));
                 }
             }
-            Said::Registered(epoch) => {
-                server.is_registered = true;
-                events.push(Event::BrokerEpochReceived { epoch });
-            }
+            Said::Registered(epoch) => events.push(Event::BrokerEpochReceived { epoch }),
             Said::Publishes(last, epoch) => {
                 server.applied = last.next();
                 events.push(Event::MetadataApplied {
@@ -505,6 +498,7 @@ impl Witness {
                     .into_iter()
                     .for_each(|it| transactions::committed(log, *it, committed, metadata, events));
             }
+            // Also before the broker registers: no client reaches these groups, but their timers run and write records.
             OfLog::Coordinates(epoch) if name.starts_with(OFFSETS_TOPIC) => {
                 let loaded = Coordinator::load(
                     node,
@@ -556,7 +550,58 @@ impl Witness {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::{
+        controller::record::{LeaderRecovery, PartitionRecord, Record, TopicRecord},
+        event::GroupState,
+        units::{PartitionEpoch, TopicId},
+    };
+
     use super::*;
+
+    #[test]
+    fn a_coordinator_is_followed_before_its_broker_registers() {
+        let (mut witness, mut events, node) = (Witness::default(), Vec::new(), NodeId::broker(1));
+        let partition = TopicPartition::new(TopicId(1), 0);
+        for record in [
+            Record::Topic(TopicRecord { name: OFFSETS_TOPIC.into(), topic: partition.topic }),
+            Record::Partition(PartitionRecord {
+                partition,
+                replicas: vec![node],
+                isr: [node].into_iter().collect(),
+                elr: NodeSet::new(),
+                last_known_elr: NodeSet::new(),
+                leader: Some(node),
+                leader_epoch: LeaderEpoch(0),
+                partition_epoch: PartitionEpoch(0),
+                recovery: LeaderRecovery::Recovered,
+            }),
+        ] {
+            witness.metadata.image.apply(Offset::ZERO, &record);
+        }
+        witness.started(node, 0, Vec::new());
+        let log = Replica::new(partition, "/a", LogFiles::of("a".into()));
+        witness.servers.entry(node).or_default().logs.insert(format!("{OFFSETS_TOPIC}-0"), log);
+        for line in [
+            "INFO CoordinatorRuntime - [GroupCoordinator id=1] Finished loading of metadata from __consumer_offsets-0 \
+             with epoch 0 in 1ms",
+            "INFO GroupMetadataManager - [GroupCoordinator id=1] Preparing to rebalance group billing in state \
+             PreparingRebalance with old generation 4 (reason: Downgrade group billing from consumer to classic for \
+             member leaving.).",
+        ] {
+            witness.printed(node, line, &mut events);
+        }
+        assert!(
+            matches!(
+                events[..],
+                [
+                    Event::CoordinatorLoaded { .. },
+                    Event::RebalanceStarted { .. },
+                    Event::GroupStateChanged { state: GroupState::PreparingRebalance, generation: 4, .. }
+                ]
+            ),
+            "{events:?}"
+        );
+    }
 
     #[test]
     fn a_copy_that_is_recovered_at_a_start_replaces_the_log() {
