@@ -319,6 +319,23 @@ fn a_jump_is_announced_only_for_the_clock_of_a_client() {
 }
 
 #[test]
+fn a_fetch_timeout_is_announced_if_an_idle_fetch_outlasts_it_on_kafka() {
+    for (controllers, timeout, name) in [(3, 500, "short_fetch_timeouts"), (3, 1000, ""), (1, 500, "")] {
+        let text = json!({
+            "version": 1, "name": "differences",
+            "topology": {
+                "controllers": controllers, "brokers": 1,
+                "controller_config": { "controller.quorum.fetch.timeout.ms": timeout },
+                "topics": [{ "name": "orders" }]
+            },
+            "workload": [{ "producer": { "name": "p", "topic": "orders", "rate": "10/s" } }],
+            "phases": { "chaos": "2s", "settle": "30s" }
+        });
+        assert_eq!(announced(&scenario::load(&text.to_string(), &[]).expect("the scenario is valid")), name);
+    }
+}
+
+#[test]
 fn a_stale_index_is_announced_only_at_a_clean_restart() {
     for (kind, is_told) in [("shutdown", true), ("crash", false)] {
         let mut scenario = named("regressions/failed-follower-holds-the-high-watermark");
