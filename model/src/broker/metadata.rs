@@ -43,6 +43,8 @@ pub struct Metadata {
     pub has_own_registration: bool,
     /// Under KRaft, whether replicas follow the image. That may begin before the registration: see `unregistered.rs`.
     pub is_published: bool,
+    /// When that began.
+    published_at: Instant,
     /// The partitions of each topic as Metadata responses show them, until the image changes. Many clients
     /// ask for the same topic.
     pub described: FlatMap<TopicId, Arc<[PartitionMetadata]>>,
@@ -132,11 +134,14 @@ impl Broker {
         self.metadata.has_own_registration = is_registered;
         self.reconcile_everything(now, effects);
         if !was_published {
+            self.metadata.published_at = now.monotonic;
             self.start_timers(now);
         }
         if is_registered {
             if self.has_unassigned_candidate() {
-                self.lifecycle.assigns_new_disks_at(now.monotonic + super::log_dirs::ASSIGN_BACKOFF);
+                // Kafka assigns directories even while its registration is refused, with the former broker epoch.
+                let at = self.metadata.published_at + super::log_dirs::ASSIGN_BACKOFF;
+                self.lifecycle.assigns_new_disks_at(at);
             }
             self.connections.serve();
             self.lifecycle.ready_to_unfence(now.monotonic);

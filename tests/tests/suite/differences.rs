@@ -335,6 +335,17 @@ fn a_fetch_timeout_is_announced_if_an_idle_fetch_outlasts_it_on_kafka() {
     }
 }
 
+/// Kafka 4.3.1 has both results.
+#[test]
+fn a_replica_on_a_new_disk_is_elected_if_it_returns_within_its_session() {
+    let file = root().join("scenarios/excuses/transaction-coordinator-loses-its-disk.scenario.json");
+    let text = std::fs::read_to_string(file).expect("the scenario exists");
+    for (away, waits) in [("500ms", false), ("2s", true)] {
+        let scenario = scenario::load(&text.replace("500ms", away), &[]).expect("the scenario is valid");
+        assert_eq!(run(&scenario).excused.iter().any(|it| it.excuse.name == "new_disks"), waits, "{away}");
+    }
+}
+
 #[test]
 fn a_stale_index_is_announced_only_at_a_clean_restart() {
     for (kind, is_told) in [("shutdown", true), ("crash", false)] {
