@@ -31,9 +31,12 @@ def hangs():
 
 
 def quits() -> None:
-    """Exits with a record that it has not committed."""
-    consumer(enable_auto_commit=False).poll(60)
-    os._exit(0)
+    """Exits with an uncommitted record of each partition. So it has fetched the oldest one, whichever broker responds first."""
+    partitions = set()
+    for order in records(consumer(enable_auto_commit=False)):
+        partitions.add(order.partition())
+        if len(partitions) == 3:
+            os._exit(0)
 
 
 def stalls(seconds: str) -> None:
