@@ -185,7 +185,9 @@ fn of_log(
     for (id, producer) in log.producers().iter() {
         let is_silent = is_older(producer.last_timestamp, own.producer_id_expiration_ms)
             && log.producers().transactions.open(id).is_none();
-        add(is_silent, "forget a silent producer", id.0, config.producer_id_expiration_check_interval_ms);
+        // A broker whose clock is far ahead forgets an active producer at each check, and its next batch brings it back.
+        let last = producer.batches.last().map_or(producer.last_timestamp.0.cast_unsigned(), |it| it.end().0);
+        add(is_silent, "forget a silent producer", last, config.producer_id_expiration_check_interval_ms);
     }
 }
 
