@@ -231,6 +231,7 @@ config! {
         controlled_shutdown_retry_backoff_ms: Duration, "controlled.shutdown.retry.backoff.ms", ms(5_000), 0, LONG, "on ZooKeeper: how long it waits in between";
         request_timeout_ms: Duration, "request.timeout.ms", ms(30_000), 1, INT, "how long a request to another node waits for its response";
         controller_quorum_fetch_timeout_ms: Duration, "controller.quorum.fetch.timeout.ms", ms(2_000), 1, INT, "after how long without a successful fetch the broker looks for another leader";
+        controller_quorum_fetch_max_wait_ms: Duration, "controller.quorum.fetch.max.wait.ms", ms(500), 1, INT, "how long a fetch of the metadata log waits for records. Keep the quorum's fetch and request timeouts above it (Kafka: a constant)";
         controller_quorum_request_timeout_ms: Duration, "controller.quorum.request.timeout.ms", ms(2_000), 1, INT, "how long a quorum request waits for its response";
         controller_quorum_retry_backoff_ms: Duration, "controller.quorum.retry.backoff.ms", ms(20), 0, INT, "how long to wait after a failed quorum request";
         metadata_log_segment_bytes: u64, "metadata.log.segment.bytes", 1 << 30, 14, INT, "how large a segment of the metadata log grows before the next begins";
@@ -336,6 +337,7 @@ config! {
         controller_quorum_first_election_timeout_ms: Option<Duration>, "controller.quorum.first.election.timeout.ms", None, 1, INT, "how long a voter that has never seen an epoch first waits for a leader; doubled each time, up to controller.quorum.election.timeout.ms (-1, as in Kafka: use that from the start)";
         controller_quorum_election_backoff_max_ms: Duration, "controller.quorum.election.backoff.max.ms", ms(1_000), 0, INT, "the greatest time that a candidate waits after a lost election";
         controller_quorum_fetch_timeout_ms: Duration, "controller.quorum.fetch.timeout.ms", ms(2_000), 1, INT, "after how long without its leader a voter becomes a candidate, and without a majority of voters a leader resigns";
+        controller_quorum_fetch_max_wait_ms: Duration, "controller.quorum.fetch.max.wait.ms", ms(500), 1, INT, "how long a fetch of the metadata log waits for records. Keep the quorum's fetch and request timeouts above it (Kafka: a constant)";
         controller_quorum_request_timeout_ms: Duration, "controller.quorum.request.timeout.ms", ms(2_000), 1, INT, "how long a quorum request waits for its response";
         controller_quorum_retry_backoff_ms: Duration, "controller.quorum.retry.backoff.ms", ms(20), 0, INT, "how long to wait after a failed quorum request";
         controller_quorum_append_linger_ms: Duration, "controller.quorum.append.linger.ms", ms(25), 0, INT, "how long the leader collects records before it flushes them";

@@ -96,6 +96,7 @@ mod tests {
             "controller.quorum.initial.controllers",
             "kafka.version",
             "metadata.version",
+            "controller.quorum.fetch.max.wait.ms",
             "controller.quorum.first.election.timeout.ms",
             "eligible.leader.replicas.enable",
             "group.share.auto.offset.reset",

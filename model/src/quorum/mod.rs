@@ -92,6 +92,8 @@ pub struct QuorumConfig {
     pub election_backoff_max: Duration,
     /// `controller.quorum.fetch.timeout.ms`
     pub fetch_timeout: Duration,
+    /// `controller.quorum.fetch.max.wait.ms`: Kafka's `MAX_FETCH_WAIT_MS`, which no timeout shortens.
+    pub fetch_max_wait: Duration,
     /// `controller.quorum.request.timeout.ms`
     pub request_timeout: Duration,
     /// `controller.quorum.retry.backoff.ms`
@@ -119,6 +121,7 @@ impl From<&ControllerConfig> for QuorumConfig {
             first_election_timeout: config.controller_quorum_first_election_timeout_ms,
             election_backoff_max: config.controller_quorum_election_backoff_max_ms,
             fetch_timeout: config.controller_quorum_fetch_timeout_ms,
+            fetch_max_wait: config.controller_quorum_fetch_max_wait_ms,
             request_timeout: config.controller_quorum_request_timeout_ms,
             retry_backoff: config.controller_quorum_retry_backoff_ms,
             append_linger: config.controller_quorum_append_linger_ms,
@@ -137,6 +140,7 @@ impl From<&BrokerConfig> for QuorumConfig {
         let voter = QuorumConfig::from(&ControllerConfig::default());
         QuorumConfig {
             fetch_timeout: config.controller_quorum_fetch_timeout_ms,
+            fetch_max_wait: config.controller_quorum_fetch_max_wait_ms,
             request_timeout: config.controller_quorum_request_timeout_ms,
             retry_backoff: config.controller_quorum_retry_backoff_ms,
             segment_bytes: config.metadata_log_segment_bytes,

@@ -5,7 +5,6 @@
 //! must load first.
 
 use alloc::{vec, vec::Vec};
-use core::time::Duration;
 
 use smallvec::SmallVec;
 
@@ -26,9 +25,6 @@ use crate::{
     time::{Instant, Now},
     units::{CorrelationId, DirectoryId, LeaderEpoch, NodeId, Offset, TopicPartition},
 };
-
-/// How long a fetch may wait at the leader: Kafka's `MAX_FETCH_WAIT_MS`.
-const MAX_FETCH_WAIT: Duration = Duration::from_millis(500);
 
 /// A Fetch request that the leader has not answered yet.
 #[derive(Clone, Debug)]
@@ -422,8 +418,7 @@ impl Quorum {
                 broker_epoch: None,
                 directory: Rare(self.directory()),
             }),
-            // Shorter than the fetch and request timeouts, even if a scenario sets those very low.
-            max_wait: MAX_FETCH_WAIT.min(self.config.fetch_timeout / 2).min(self.config.request_timeout / 2),
+            max_wait: self.config.fetch_max_wait,
             min_bytes: 1,
             max_bytes: self.config.max_fetch_bytes,
             partitions: vec![PartitionFetch {

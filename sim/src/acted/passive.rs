@@ -39,6 +39,7 @@ pub const PASSIVE: &[(&str, &str)] = &[
          log.flush.start.offset.checkpoint.interval.ms metadata.log.segment.bytes \
          metadata.log.max.record.bytes.between.snapshots metadata.log.max.snapshot.interval.ms \
          metadata.max.retention.bytes metadata.max.retention.ms metadata.max.idle.interval.ms \
+         controller.quorum.fetch.max.wait.ms \
          producer.ids.block.size snapCount commitLogCount znode.container.checkIntervalMs",
     ),
 ];

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     scenario::{Scenario, damage::Damage},
-    simulate::{broker_config, controller_config},
+    simulate::broker_config,
     trace::world_event::{Stop, WorldEvent},
 };
 
@@ -127,17 +127,6 @@ pub const DIFFERENCES: &[Difference] = &[
         kafka: "the timeouts, back-offs and lingers of Kafka's clients follow the jump",
         shows: |_, scene| scene.history.touched.has_moved_client_clock,
     },
-    Difference {
-        name: "short_fetch_timeouts",
-        case: "`controller.quorum.fetch.timeout.ms` of a voter is 500 or less",
-        kafka: "on Kafka an idle fetch takes longer, so the quorum may keep changing its leader",
-        shows: |scenario, _| {
-            let topology = &scenario.topology;
-            let voters = || topology.voters().filter(|it| !it.is_zookeeper());
-            let timeout = |node| controller_config(topology, node).controller_quorum_fetch_timeout_ms;
-            voters().count() > 1 && voters().any(|it| timeout(it) <= QUORUM_FETCH_WAIT)
-        },
-    },
 ];
 
 impl fmt::Display for Difference {
@@ -161,9 +150,6 @@ impl Scene<'_> {
 
 /// Kafka resigns when its `raft-expiration-reaper` has ended a wait of 200 ms. The rest is for the operator's retry.
 const RESIGNATION: Duration = Duration::from_millis(400);
-
-/// Kafka's `MAX_FETCH_WAIT_MS`, which no timeout shortens.
-const QUORUM_FETCH_WAIT: Duration = Duration::from_millis(500);
 
 /// Sessions that expire together end 10 ms apart, but their records may be in two batches.
 const TOGETHER: Duration = Duration::from_millis(40);

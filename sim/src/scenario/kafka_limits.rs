@@ -8,7 +8,8 @@ use super::{
 use crate::check::not_judged_on_kafka;
 
 /// Keys that only the model has.
-const KEYS_OF_THE_MODEL: [&str; 6] = [
+const KEYS_OF_THE_MODEL: [&str; 7] = [
+    "controller.quorum.fetch.max.wait.ms",
     "controller.quorum.first.election.timeout.ms",
     "log.cache.bytes",
     "log.cache.overhead.bytes",

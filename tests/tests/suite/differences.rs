@@ -318,23 +318,6 @@ fn a_jump_is_announced_only_for_the_clock_of_a_client() {
     }
 }
 
-#[test]
-fn a_fetch_timeout_is_announced_if_an_idle_fetch_outlasts_it_on_kafka() {
-    for (controllers, timeout, name) in [(3, 500, "short_fetch_timeouts"), (3, 1000, ""), (1, 500, "")] {
-        let text = json!({
-            "version": 1, "name": "differences",
-            "topology": {
-                "controllers": controllers, "brokers": 1,
-                "controller_config": { "controller.quorum.fetch.timeout.ms": timeout },
-                "topics": [{ "name": "orders" }]
-            },
-            "workload": [{ "producer": { "name": "p", "topic": "orders", "rate": "10/s" } }],
-            "phases": { "chaos": "2s", "settle": "30s" }
-        });
-        assert_eq!(announced(&scenario::load(&text.to_string(), &[]).expect("the scenario is valid")), name);
-    }
-}
-
 /// Kafka 4.3.1 has both results.
 #[test]
 fn a_replica_on_a_new_disk_is_elected_if_it_returns_within_its_session() {

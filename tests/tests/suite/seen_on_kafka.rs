@@ -4,7 +4,9 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use trial::{
-    Options, Scenario, simulate,
+    Options, Scenario,
+    scenario::values::Setting,
+    simulate,
     trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
 };
 use trial_model::time::Instant;
@@ -43,6 +45,10 @@ impl Timeline {
         let all = self.0.lock().expect("no test has panicked");
         all.iter().find(|it| it.0 >= from && it.1.contains(text)).expect(text).0
     }
+
+    fn count(&self, text: &str) -> usize {
+        self.0.lock().expect("no test has panicked").iter().filter(|it| it.1.contains(text)).count()
+    }
 }
 
 /// controller-3 is active, and is away from 4 s to 4.1 s.
@@ -73,6 +79,14 @@ fn requests_to_a_voter_wait_behind_a_fetch_on_a_dead_connection() {
 fn a_controller_remembers_its_successor_after_a_controlled_shutdown() {
     let timeline = failover(json!({ "shutdown": { "node": "controller:active" } }));
     assert!(timeline.first(4_100, "controller-3 quorum.role follower") < 4_200);
+}
+
+#[test]
+fn a_fetch_timeout_below_the_fetch_wait_deposes_the_leader_of_an_idle_quorum() {
+    let mut it = scenario("regressions/fetch-timeout-is-shorter-than-an-idle-fetch");
+    assert!(Timeline::of(&it).count("controller.elected") > 3);
+    it.topology.controller_config.insert("controller.quorum.fetch.max.wait.ms".into(), Setting("200".into()));
+    assert_eq!(Timeline::of(&it).count("controller.elected"), 1);
 }
 
 #[test]

@@ -148,6 +148,7 @@ impl Cluster {
             first_election_timeout: first,
             election_backoff_max: ms(200),
             fetch_timeout: ms(400),
+            fetch_max_wait: ms(200),
             request_timeout: ms(400),
             retry_backoff: ms(20),
             append_linger: ms(5),

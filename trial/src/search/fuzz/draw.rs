@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use trial_sim::{
     check::{CATALOGUE, Finding, Kind},
     world::director::nemesis,
@@ -25,7 +25,7 @@ use super::{
     hurried,
     kinds::FaultKind,
     spared, stalling,
-    tempo::Tempo,
+    tempo::{Tempo, quorum_fetch},
     workload::workload,
 };
 use crate::scenario::{
@@ -356,7 +356,7 @@ const SHORTEST_FAR_SESSION: u64 = 900;
 
 fn topology(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Value {
     let times = options.tempo.times();
-    let fetch_timeout = dice.settings(3, &[("controller.quorum.fetch.timeout.ms", times.quorum_fetch)]);
+    let fetch_timeout = if dice.one_in(3) { Map::new() } else { quorum_fetch(dice.one(times.quorum_fetch)) };
     let heartbeat = match times.heartbeat {
         [only] => *only,
         several => dice.one(several),

@@ -21,6 +21,7 @@ use super::{
     area,
     dice::Dice,
     draw::{DrawOptions, Shape, with, with_asked_areas},
+    tempo::quorum_fetch,
 };
 use crate::scenario::Scenario;
 
@@ -153,6 +154,13 @@ impl Drill {
 
     fn set_controllers(&mut self, key: &str, value: impl Into<Value>) {
         self.topology["controller_config"][key] = value.into();
+    }
+
+    /// Sets `controller.quorum.fetch.timeout.ms` in `broker_config` or `controller_config`.
+    fn set_quorum_fetch(&mut self, config: &str, timeout: u64) {
+        for (key, value) in quorum_fetch(timeout) {
+            self.topology[config][key] = value;
+        }
     }
 
     /// The producer `p`.

@@ -3,6 +3,8 @@
 //! Short timeouts let more happen in a run. A cluster that replaces a silent leader after half a second sees
 //! six elections in the time in which one with a timeout of three seconds sees one.
 
+use serde_json::{Map, Value};
+
 /// How short the timeouts of a cluster are, and how often its admin client acts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tempo {
@@ -47,6 +49,13 @@ impl Tempo {
     pub fn is_quick(self) -> bool {
         self != Tempo::Usual
     }
+}
+
+/// The settings for this `controller.quorum.fetch.timeout.ms`. An idle fetch takes at most half of it, so the leader stays.
+pub fn quorum_fetch(timeout: u64) -> Map<String, Value> {
+    let wait = (timeout < 1_000).then_some(("controller.quorum.fetch.max.wait.ms", timeout / 2));
+    let all = [("controller.quorum.fetch.timeout.ms", timeout)].into_iter().chain(wait);
+    all.map(|(key, value)| (key.into(), value.into())).collect()
 }
 
 const USUAL: Times = Times {

@@ -18,10 +18,11 @@ use crate::scenario::{Scenario, values::Selector};
 
 /// The intervals at which an idle or a stuck cluster works, and the timeouts that depend on them, in milliseconds. A run that fails
 /// may wait for minutes. With shorter intervals, that wait would cost far more than the run before it.
-const SHORTEST: [(&str, u64); 17] = [
+const SHORTEST: [(&str, u64); 18] = [
     ("broker.heartbeat.interval.ms", 400),
     ("broker.session.timeout.ms", 1_200),
     ("controller.quorum.fetch.timeout.ms", 1_200),
+    ("controller.quorum.fetch.max.wait.ms", 500),
     ("metadata.max.idle.interval.ms", 500),
     ("replica.fetch.wait.max.ms", 500),
     ("replica.fetch.backoff.ms", 300),

@@ -22,7 +22,7 @@ pub(super) fn deposed_coordinator(dice: &mut Dice) -> Drill {
     late["consumer"]["config"]["request.timeout.ms"] = 200.into();
     late["consumer"]["config"]["fetch.max.wait.ms"] = 100.into();
     it.workload.extend([steady, late]);
-    it.set_brokers("controller.quorum.fetch.timeout.ms", 400);
+    it.set_quorum_fetch("broker_config", 400);
     let alone = cut("coordinator:group", &["all:brokers", "all:controllers", "late"]);
     let commits = json!({ "event": { "kind": "commit.send", "node": "m", "nth": dice.between(10, 20) }, "delay": "1us" });
     it.fault("alone", commits, alone, dice.one(&[1_200, 2_000]));

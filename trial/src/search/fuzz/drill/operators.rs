@@ -9,7 +9,7 @@ pub(super) fn steps_meet(dice: &mut Dice) -> Drill {
     let mut it = Drill::on(&[1, 2], 4);
     it.topology["brokers"] = 3.into();
     it.topology["controllers"] = dice.one(&[1, 3]).into();
-    it.set_controllers("controller.quorum.fetch.timeout.ms", 400);
+    it.set_quorum_fetch("controller_config", 400);
     it.set_controllers("leader.imbalance.check.interval.seconds", 1);
     let mut time = 1_500;
     for _ in 0..dice.between(2, 5) {

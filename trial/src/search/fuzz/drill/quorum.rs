@@ -10,9 +10,9 @@ pub(super) fn lonely_leader(dice: &mut Dice) -> Drill {
     let mut it = Drill::on(&[1], if is_cut { 6 } else { 2 });
     it.topology["controllers"] = 3.into();
     it.producer()["rate"] = "5/s".into();
-    it.set_controllers("controller.quorum.fetch.timeout.ms", 300);
+    it.set_quorum_fetch("controller_config", 300);
     it.set_controllers("controller.quorum.election.timeout.ms", 150);
-    it.set_brokers("controller.quorum.fetch.timeout.ms", 300);
+    it.set_quorum_fetch("broker_config", 300);
     it.set_brokers("broker.heartbeat.interval.ms", 200);
     it.set_controllers("broker.session.timeout.ms", 1_000);
     let begins = at(dice.between(700, 1_000));

@@ -31,7 +31,7 @@ pub(super) fn there_and_back(dice: &mut Dice) -> Drill {
         if dice.one_in(2) {
             deaf = lose_requests("FETCH", "broker-3", CONTROLLERS);
         }
-        it.set_brokers("controller.quorum.fetch.timeout.ms", dice.one(&[400, 1_000]));
+        it.set_quorum_fetch("broker_config", dice.one(&[400, 1_000]));
         it.fault("deaf", at(moves - dice.one(&[100, 300])), deaf, dice.one(&[900, 1_500]));
     }
     if kind != 1 {
