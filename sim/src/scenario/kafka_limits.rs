@@ -9,7 +9,7 @@ use crate::check::not_judged_on_kafka;
 
 /// Keys that only the model has.
 const KEYS_OF_THE_MODEL: [&str; 7] = [
-    "controller.quorum.fetch.max.wait.ms",
+    QUORUM_WAIT,
     "controller.quorum.first.election.timeout.ms",
     "log.cache.bytes",
     "log.cache.overhead.bytes",
@@ -23,6 +23,13 @@ const LEAST_VALUES: [(&str, u64); 2] =
 
 const LAG: &str = "replica.lag.time.max.ms";
 const FETCH_WAIT: &str = "replica.fetch.wait.max.ms";
+const QUORUM_WAIT: &str = "controller.quorum.fetch.max.wait.ms";
+/// Kafka's `MAX_FETCH_WAIT_MS`.
+const QUORUM_WAIT_OF_KAFKA: u64 = 500;
+
+fn number(config: &Config, key: &str) -> Option<u64> {
+    config.get(key).and_then(|it| it.0.trim().parse().ok())
+}
 
 /// A part of a scenario that real servers cannot have.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,6 +67,16 @@ const LEAST_UNDER_LOAD: [(&str, u64); 3] = [
 
 fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &mut Vec<Refused>) {
     let mut note = |key: &str, what, why| left_out.push(refused(&[path, &[key]].concat(), what, why));
+    // A timeout that only a shorter wait keeps from expiring gets the same margin over Kafka's wait.
+    for key in ["controller.quorum.fetch.timeout.ms", "controller.quorum.request.timeout.ms"] {
+        if let Some((wait, timeout)) = number(config, QUORUM_WAIT).zip(number(config, key))
+            && (wait + 1..=QUORUM_WAIT_OF_KAFKA).contains(&timeout)
+        {
+            let fitting = timeout - wait + QUORUM_WAIT_OF_KAFKA;
+            note(key, format!("{key}={timeout}"), format!("Kafka's longer idle fetch needs {fitting}"));
+            config.insert(key.into(), Setting(fitting.to_string()));
+        }
+    }
     for key in KEYS_OF_THE_MODEL.into_iter().filter(|key| config.remove(*key).is_some()) {
         note(key, format!("the key {key}"), "only the model has it".into());
     }
@@ -74,8 +91,7 @@ fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &
             *value = Setting(least.to_string());
         }
     }
-    let number = |key: &str| config.get(key).and_then(|it| it.0.trim().parse::<u64>().ok());
-    if let Some(lag) = number(LAG).filter(|lag| *lag < number(FETCH_WAIT).unwrap_or(500)) {
+    if let Some(lag) = number(config, LAG).filter(|lag| *lag < number(config, FETCH_WAIT).unwrap_or(500)) {
         note(LAG, format!("a {FETCH_WAIT} above {lag}"), format!("Kafka wants at most {LAG}"));
         config.insert(FETCH_WAIT.into(), Setting(lag.to_string()));
     }

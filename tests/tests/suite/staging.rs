@@ -27,6 +27,18 @@ fn certificates_that_expire_are_played() {
 }
 
 #[test]
+fn a_quorum_timeout_is_raised_only_if_it_relies_on_a_shorter_fetch_wait() {
+    const TIMEOUT: &str = "controller.quorum.fetch.timeout.ms";
+    let (for_kafka, left_out) =
+        staged(&trial_tests::scenario("regressions/second-batch-overtakes-a-split-one"));
+    assert_eq!(for_kafka.topology.controller_config[TIMEOUT].0, "700");
+    assert_eq!(left_out.matches(&format!("{TIMEOUT}=400")).count(), 1, "{left_out}");
+    let (for_kafka, _) =
+        staged(&trial_tests::scenario("regressions/fetch-timeout-is-shorter-than-an-idle-fetch"));
+    assert_eq!(for_kafka.topology.controller_config[TIMEOUT].0, "400");
+}
+
+#[test]
 fn the_copies_in_a_second_cluster_have_the_replicas_of_the_model() {
     let start = staged(&case("two-clusters")).0.kafka.unwrap().second_cluster_start.unwrap();
     assert!(start.assignments.keys().any(|it| it.ends_with(".orders")), "{start:?}");

@@ -117,7 +117,12 @@ impl Staged {
         let mut lead = head_start::needed(&for_kafka, &start, &run);
         left_out.extend(stage_second_cluster(&scenario, seed, &mut for_kafka, &mut lead).unwrap_or_default());
         head_start::plan(&mut for_kafka, &start, &run, lead);
-        left_out.extend(for_kafka.fit_to_kafka().into_iter().map(|it| format!("{}: {}", it.what, it.why)));
+        // Brokers and controllers may have the same key.
+        for it in for_kafka.fit_to_kafka().into_iter().map(|it| format!("{}: {}", it.what, it.why)) {
+            if !left_out.contains(&it) {
+                left_out.push(it);
+            }
+        }
         facts.hits.retain(|hit| for_kafka.faults.iter().any(|it| it.id == hit.id));
         left_out.extend(staging::advance_retention(&mut for_kafka));
         let impossible = for_kafka.impossible_on_kafka().first().map(|it| format!("{}: {}", it.what, it.why));
