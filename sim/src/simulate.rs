@@ -430,7 +430,9 @@ impl AllNodes {
         let client = self.clients.iter().find(|client| client.id == node)?;
         match &scenario.workload[client.actor] {
             Actor::Consumer(it) => member_info(it),
-            Actor::Processor(it) => member_info(&it.consumer()),
+            Actor::Processor(it) => {
+                Some(MemberInfo { changelog: it.changelog(), ..member_info(&it.consumer())? })
+            }
             _ => None,
         }
     }
@@ -512,6 +514,7 @@ fn member_info(it: &file::Consumer) -> Option<MemberInfo> {
         topics,
         from_start,
         metadata_age: config.metadata_max_age_ms,
+        changelog: None,
     })
 }
 

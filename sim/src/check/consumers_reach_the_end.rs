@@ -1,6 +1,6 @@
 //! Does every consumer catch up with its partitions? (`L-consume`)
 
-use std::ops::Range;
+use std::{collections::BTreeSet, ops::Range};
 
 use trial_model::{
     event::{Event, EventKind, ReadFailure},
@@ -36,16 +36,25 @@ struct ConsumersReachTheEnd {
     before_audit: Vec<Offset>,
     /// The error of each consumer that waits for its application to seek.
     failed: Lookup<(NodeId, TopicPartition), ReadFailure>,
+    /// The inputs whose store a processor has restored.
+    restored: BTreeSet<(NodeId, TopicPartition)>,
 }
 
 impl Check for ConsumersReachTheEnd {
     fn hears(&self) -> Hears {
-        Hears { after: &[EventKind::ReadFailed, EventKind::PositionMoved], ticks: true, ..Hears::default() }
+        use EventKind::{PositionMoved, ReadFailed, StoreClosed, StoreRestored};
+        Hears {
+            after: &[ReadFailed, PositionMoved, StoreRestored, StoreClosed],
+            ticks: true,
+            ..Hears::default()
+        }
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, _found: &mut Found) {
         match *event {
             Event::ReadFailed { partition, error } => _ = self.failed.insert((scene.node, partition), error),
+            Event::StoreRestored { partition, .. } => _ = self.restored.insert((scene.node, partition)),
+            Event::StoreClosed { partition, .. } => _ = self.restored.remove(&(scene.node, partition)),
             _ => self.failed.retain(|(node, id), _| (*node, Some(*id)) != (scene.node, event.partition())),
         }
     }
@@ -57,6 +66,9 @@ impl Check for ConsumersReachTheEnd {
     }
 
     fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
+        if let WorldEvent::NodeStarted { node } = event {
+            self.restored.retain(|it| it.0 != *node);
+        }
         if let WorldEvent::PhaseBegan(Phase::Audit) = event {
             self.before_audit =
                 scene.cluster.partitions.iter().map(|partition| partition.high_watermark).collect();
@@ -109,7 +121,12 @@ impl Check for ConsumersReachTheEnd {
                     });
                 let is_hidden =
                     client.read_committed && scene.excuses_outcome_in(INFO.name, None, partition.id);
+                // `partitions_have_leaders` judges a partition without a leader, also a changelog.
+                let changelog = scene.changelog_of(client.node, partition.id);
+                let cannot_restore = changelog.is_some_and(|it| !is_led(scene, it))
+                    && !self.restored.contains(&(client.node, partition.id));
                 if known.deleted
+                    || cannot_restore
                     || scene.stops_consumers(known, at)
                     || unread.is_none()
                     || is_hidden

@@ -89,6 +89,10 @@ fn due(active: ActiveController<'_>, is_on_zookeeper: bool) -> Vec<(Election, Du
         .filter(|(_, state)| is_elsewhere(state) && state.leader.is_some() && state.moving.is_none());
     let due = waiting.filter_map(|(id, state)| {
         let preferred = state.preferred().filter(|it| state.isr.contains(*it) && brokers.contains(it))?;
+        // A restarted broker joins the ISR before its registration says that a failed directory is back.
+        if image.is_offline(preferred, id) {
+            return None;
+        }
         let patience = if is_on_zookeeper { interval.max(FIRST_ON_ZOOKEEPER) } else { interval };
         Some(((id, state.partition_epoch, preferred, epoch), patience))
     });

@@ -145,7 +145,9 @@ impl ProducersFailForAReason {
         // Other coordinators may know less than the last one that has reported a state, or more.
         let log = scene.cluster.partition(known.by);
         let present = log.and_then(|log| log.truth.as_ref()).map(|truth| truth.leader_epoch);
-        let unreported = present.is_some_and(|present| present != known.coordinator);
+        // On ZooKeeper, a coordinator that restarts may keep its leader epoch.
+        let unreported = present.is_some_and(|present| present != known.coordinator)
+            || scene.setup.has_zookeeper() && self.coordinators.has_loaded_since(known);
         if self.is_ahead(known, held) {
             let by_itself =
                 |latest| has_ended_itself(known, held, latest) && !scene.may_have_timed_out(latest, scene.at);

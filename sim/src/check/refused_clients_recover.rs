@@ -2,7 +2,7 @@
 //!
 //! `consumers_reach_the_end` and `groups_become_stable` ask the same of consumers: no excuse covers a right that is back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::{Event, EventKind},
@@ -27,17 +27,32 @@ declare! {
 struct RefusedClientsRecover {
     /// The producers whose last record after the faults has failed for lack of a right: when, and with which error.
     failing: BTreeMap<NodeId, (Instant, ErrorCode)>,
+    /// The producers whose last transaction began during the faults, and has had no fatal error. After its abort, the rest of
+    /// its records fail with the error of that transaction, and are never sent.
+    in_old_transaction: BTreeSet<NodeId>,
     /// When the faults ended.
     settling: Option<Instant>,
 }
 
 impl Check for RefusedClientsRecover {
     fn hears(&self) -> Hears {
-        Hears { after: &[EventKind::RecordFailed, EventKind::RecordAcked], ..Hears::default() }
+        use EventKind::{RecordAcked, RecordFailed, TransactionFailed, TransactionOpened};
+        Hears {
+            after: &[RecordFailed, RecordAcked, TransactionOpened, TransactionFailed],
+            ..Hears::default()
+        }
     }
 
     fn after(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         match *event {
+            Event::TransactionOpened { .. } if self.settling.is_none() => {
+                self.in_old_transaction.insert(scene.node);
+            }
+            Event::TransactionOpened { .. } | Event::TransactionFailed { fatal: true, .. } => {
+                self.in_old_transaction.remove(&scene.node);
+            }
+            Event::TransactionFailed { .. } => {}
+            Event::RecordFailed { .. } if self.in_old_transaction.contains(&scene.node) => {}
             Event::RecordFailed { error, .. } if error.is_denial() && self.settling.is_some() => {
                 self.failing.insert(scene.node, (scene.at, error));
             }
@@ -48,7 +63,10 @@ impl Check for RefusedClientsRecover {
     fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _: &mut Found) {
         match event {
             WorldEvent::PhaseBegan(Phase::Settle) => self.settling = Some(scene.at),
-            WorldEvent::NodeStopped { node, .. } => drop(self.failing.remove(node)),
+            WorldEvent::NodeStopped { node, .. } => {
+                self.failing.remove(node);
+                self.in_old_transaction.remove(node);
+            }
             _ => {}
         }
     }

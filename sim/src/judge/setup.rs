@@ -179,6 +179,8 @@ pub struct MemberInfo {
     pub from_start: bool,
     /// `metadata.max.age.ms`.
     pub metadata_age: Duration,
+    /// The topic from which a processor restores its store, before it reads a partition.
+    pub changelog: Option<String>,
 }
 
 /// The settings of a topic that decide what it is promised.

@@ -95,6 +95,7 @@ fn setup(check: &'static str) -> JudgeSetup {
             topics: vec!["orders".into()],
             from_start: true,
             metadata_age: core::time::Duration::from_secs(300),
+            changelog: None,
         }),
         transactions: (node == P1)
             .then(|| TransactionInfo { id: TXN.into(), timeout: core::time::Duration::from_secs(60) }),

@@ -146,6 +146,13 @@ fn a_cure_is_only_for_the_topic_that_needs_it() {
 }
 
 #[test]
+fn a_processor_that_cannot_restore_its_store_is_explained() {
+    let run = run(&trial_tests::scenario("regressions/changelog-has-no-leader-at-a-restore"), 1);
+    let wait = run.timeline.waits.iter().find(|it| it.is_reader).expect("the group waits");
+    assert_eq!(wait.holds[0].what, "sums could not restore its store: sums-counts-changelog-0 had no leader");
+}
+
+#[test]
 fn a_group_that_waits_for_a_dead_member_is_explained() {
     let crash = fault("kill", "10s", json!({ "crash": { "node": "billing" } }), "1s");
     let run = run(&scenario(&json!({ "workload": [shop(json!({})), billing(1)], "faults": [crash] })), 1);

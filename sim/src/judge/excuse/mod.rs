@@ -20,6 +20,7 @@ mod expired_tokens;
 mod fetched_records;
 mod forgotten_batches;
 mod forgotten_verifications;
+mod queued_verifications;
 mod forgotten_deletions;
 mod forgotten_owners;
 mod forgotten_producers;
@@ -267,6 +268,7 @@ excuses! {
     late_markers
     late_batches
     forgotten_verifications
+    queued_verifications
     late_ends
     lost_places
     old_timeouts

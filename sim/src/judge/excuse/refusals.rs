@@ -10,7 +10,7 @@ use trial_model::{
 use super::{
     forgotten_batches::ForgottenBatches, forgotten_verifications::ForgottenVerifications,
     late_batches::LateBatches, late_markers::LateMarkers, lowered_version::LoweredVersion,
-    overtaken_batches::RefusedBatches,
+    overtaken_batches::RefusedBatches, queued_verifications::QueuedVerifications,
 };
 use crate::{
     judge::{scene::Scene, state::Lookup, transactions::SentTransaction},
@@ -37,6 +37,7 @@ pub(crate) struct Refusals {
     refused_batches: RefusedBatches,
     forgotten_batches: ForgottenBatches,
     forgotten_verifications: ForgottenVerifications,
+    queued_verifications: QueuedVerifications,
 }
 
 impl Refusals {
@@ -65,6 +66,7 @@ impl Refusals {
             Event::MarkerAppended { .. } => self.late_markers.hear(scene, event),
             Event::Recovered { .. } => self.forgotten_batches.hear(scene, event),
             Event::ReplicaStopped { .. } => self.forgotten_verifications.hear(scene, event),
+            Event::TransactionStateChanged { .. } => self.queued_verifications.hear(scene, event),
             Event::BatchRetried { .. } => {
                 self.late_batches.hear(scene, event);
                 self.refused_batches.hear(scene, event);
@@ -88,6 +90,7 @@ impl Refusals {
             || self.refused_batches.excuses(scene, transaction, error)
             || self.forgotten_batches.excuses(scene, &self.late_batches, transaction, error)
             || self.forgotten_verifications.excuses(scene, transaction, error)
+            || self.queued_verifications.excuses(scene, held.epoch, transaction, error)
             || self.lowered.excuses(scene, transaction)
     }
 }

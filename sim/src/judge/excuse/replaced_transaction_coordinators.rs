@@ -28,6 +28,8 @@ struct Host {
     node: NodeId,
     partition: TopicPartition,
     epoch: LeaderEpoch,
+    /// When it had loaded the partition.
+    since: Instant,
     /// When it stopped to coordinate.
     until: Option<Instant>,
 }
@@ -44,7 +46,7 @@ impl TransactionCoordinators {
         match event {
             Event::TransactionsLoaded { partition, epoch, .. } => {
                 let (node, partition, epoch) = (scene.node, *partition, *epoch);
-                self.hosts.push(Host { node, partition, epoch, until: None });
+                self.hosts.push(Host { node, partition, epoch, since: scene.at, until: None });
             }
             Event::TransactionsUnloaded { partition, .. } => {
                 self.ended(scene.at, scene.node, Some(*partition));
@@ -64,6 +66,11 @@ impl TransactionCoordinators {
     fn ended(&mut self, at: Instant, node: NodeId, partition: Option<TopicPartition>) {
         let its = |host: &&mut Host| host.node == node && partition.is_none_or(|it| it == host.partition);
         self.hosts.iter_mut().filter(its).for_each(|host| _ = host.until.get_or_insert(at));
+    }
+
+    /// Whether a coordinator has loaded the partition of this state since it was reported. It loads uncommitted states, too.
+    pub(crate) fn has_loaded_since(&self, known: &CoordinatedTransaction) -> bool {
+        self.hosts.iter().any(|host| host.partition == known.by && host.since > known.at)
     }
 
     /// Whether a former coordinator may have answered a producer that has its epoch since `since`. Its successor is the

@@ -1,7 +1,9 @@
 //! A changelog loses the marker of a transaction, or has a damaged batch.
 
+use trial_model::units::{NodeId, TopicPartition};
+
 use super::{Excuse, OnKafka};
-use crate::judge::{MemberInfo, scene::Scene};
+use crate::judge::{MemberInfo, scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unrestored_stores",
@@ -13,7 +15,13 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/changelog-is-damaged-before-a-restore"),
 };
 
-impl Scene<'_> {
+impl<'a> Scene<'a> {
+    /// The partition from which a processor restores its store of `input`.
+    pub(crate) fn changelog_of(&self, client: NodeId, input: TopicPartition) -> Option<&'a Partition> {
+        let topic = self.setup.client(client)?.member.as_ref()?.changelog.as_ref()?;
+        self.cluster.partition_named(topic, input.partition)
+    }
+
     /// Whether a changelog of a member's group has lost records, or cannot be read to its end.
     pub(super) fn has_damaged_changelog(&self, member: &MemberInfo) -> bool {
         let is_changelog = |name: &str| {

@@ -106,6 +106,8 @@ pub(super) struct NodePast {
     /// Why others have refused it.
     pub(super) refusal: Changes<String>,
     pub(super) owns: Changes<Vec<TopicPartition>>,
+    /// The inputs whose store a processor has restored.
+    pub(super) restored: Changes<Vec<TopicPartition>>,
     /// Whether the application has records that it has not processed.
     pub(super) is_busy: Changes<bool>,
     unprocessed: Vec<TopicPartition>,
@@ -166,6 +168,13 @@ impl Chronicle {
                 self.node(node).owns.set(at, partitions.clone());
                 self.node(node).reaches(at, PollStage::Settled);
             }
+            Event::StoreRestored { partition, .. } | Event::StoreClosed { partition, .. } => {
+                let restored = &mut self.node(node).restored;
+                let others = restored.last().into_iter().flatten().filter(|it| *it != partition);
+                let added = matches!(event, Event::StoreRestored { .. }).then_some(partition);
+                let all = others.chain(added).copied().collect();
+                restored.set(at, all);
+            }
             Event::CommitSent { why: CommitReason::Sync, .. } => {
                 self.node(node).commits_sync.get_or_insert(true);
             }
@@ -211,6 +220,7 @@ impl Chronicle {
                 let node = self.node(*node);
                 node.life.set(at, Life::Down(*how));
                 node.owns.set(at, Vec::new());
+                node.restored.set(at, Vec::new());
                 node.is_busy.set(at, false);
                 node.unprocessed.clear();
                 node.reaches(at, PollStage::Settled);

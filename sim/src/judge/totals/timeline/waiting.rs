@@ -310,6 +310,9 @@ impl Past<'_> {
             (Some(group), None) => return self.unowned(group, nodes, at),
             (None, _) => nodes.first().copied().unwrap_or(record.producer),
         };
+        if let Some(waiting) = self.restoring(reader, id, at) {
+            return waiting;
+        }
         let me = self.name(reader);
         let is_busy = group.is_some() && past(&reader).and_then(|it| it.is_busy.at(at)) == Some(&true);
         if is_busy && self.absence(reader, at).is_none() {
@@ -342,6 +345,24 @@ impl Past<'_> {
             }
             Err(waiting) => waiting,
         }
+    }
+
+    /// A processor reads an input only when it has restored the store of that partition.
+    fn restoring(&self, reader: NodeId, input: TopicPartition, at: Instant) -> Option<Waiting> {
+        let changelog = self.scene.changelog_of(reader, input)?.id;
+        let restored = self.chronicle.nodes.get(&reader)?.restored.at(at);
+        if restored.is_some_and(|it| it.contains(&input)) || self.absence(reader, at).is_some() {
+            return None;
+        }
+        let (me, name) = (self.name(reader), self.around.names.partition_name(changelog));
+        Some(match self.way_to_leader(reader, changelog, at) {
+            Ok(leader) => Waiting::new(
+                Hindrance::Application,
+                format!("{me} restored its store from {name}"),
+            )
+            .of([leader], Some(reader), at),
+            Err(it) => Waiting { what: format!("{me} could not restore its store: {}", it.what), ..it },
+        })
     }
 
     /// The members that the coordinator counts although their process has ended or stands still, and when each joined.

@@ -1,0 +1,95 @@
+//! A transactional id gets another producer id while a verification of the former one is queued at a leader.
+
+use trial_model::{
+    event::Event,
+    protocol::ErrorCode,
+    time::Instant,
+    units::{ProducerEpoch, TransactionalId},
+};
+
+use super::{Excuse, OnKafka};
+use crate::judge::{history::SendOutcome, scene::Scene, state::Lookup, transactions::SentTransaction};
+
+pub(super) const EXCUSE: Excuse = Excuse {
+    name: "queued_verifications",
+    is_bug: true,
+    lasts: false,
+    happens: "a transactional id gets a new producer id, while a leader has queued the verification of a batch with the former one",
+    then: "the leader compares only the two producer epochs, and rejects the new producer with `INVALID_PRODUCER_EPOCH`. The transaction fails",
+    ticket: "",
+    on_kafka: OnKafka::Seen("excuses/new-producer-id-meets-a-queued-verification"),
+};
+
+/// The last epoch of the former producer id of each transactional id, and when that id was replaced.
+#[derive(Default)]
+pub(crate) struct QueuedVerifications {
+    replaced: Lookup<TransactionalId, (ProducerEpoch, Instant)>,
+}
+
+impl QueuedVerifications {
+    /// A coordinator has committed a state. The judge still has the one before.
+    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Event::TransactionStateChanged { transactional_id, producer, .. } = event
+            && let Some(former) = scene.cluster.transactions.get(transactional_id)
+            && former.producer != *producer
+        {
+            self.replaced.insert(transactional_id.clone(), (former.epoch, scene.at));
+        }
+    }
+
+    /// Whether the former producer id has a higher epoch, and its last transaction had an unacknowledged record when this one
+    /// began.
+    ///
+    /// Kafka: `AddPartitionsToTxnManager.addTxnData` queues one verification for each transactional id.
+    pub(crate) fn excuses(
+        &self,
+        scene: Scene<'_>,
+        epoch: ProducerEpoch,
+        transaction: &SentTransaction,
+        error: ErrorCode,
+    ) -> bool {
+        let Some(&(former_epoch, replaced)) = self.replaced.get(&transaction.id) else { return false };
+        let all = &scene.history.transactions.all;
+        let last = all.iter().rfind(|it| it.id == transaction.id && it.began < replaced);
+        let is_queued = |at: &u32| {
+            let sent = &scene.history.records[*at as usize];
+            sent.outcome != SendOutcome::Acked || sent.told >= transaction.began
+        };
+        scene.grants(
+            &EXCUSE,
+            error == ErrorCode::InvalidProducerEpoch
+                && epoch < former_epoch
+                && last.is_some_and(|it| it.records.iter().any(is_queued)),
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_model::protocol::{
+        ErrorCode::{InvalidProducerEpoch, ProducerFenced},
+        transactions::TransactionState::Empty,
+    };
+
+    use crate::judge::testing::*;
+
+    #[test]
+    fn only_an_unacknowledged_record_with_a_higher_epoch_may_reject_a_new_producer_id() {
+        for (former_epoch, sends, error, fired) in [
+            (2, true, InvalidProducerEpoch, 0),
+            (0, true, InvalidProducerEpoch, 1),
+            (2, false, InvalidProducerEpoch, 1),
+            (2, true, ProducerFenced, 1),
+        ] {
+            let mut bench = Bench::of("producers_fail_for_a_reason").begun();
+            bench.txn_state(1, 1, Empty, 4, former_epoch);
+            holds(&mut bench, 4, former_epoch).opens(P1, 1);
+            if sends {
+                bench.send(P1, 1);
+            }
+            bench.wait(1).txn_state(1, 1, Empty, 7, 0);
+            holds(&mut bench, 7, 0).wait(1).opens(P1, 2);
+            assert_eq!(fails_with(&mut bench, error), fired, "epoch {former_epoch}, {sends}, {error}");
+        }
+    }
+}
