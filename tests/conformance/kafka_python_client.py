@@ -229,11 +229,22 @@ def described(group):
     return admin.describe_groups([group])[group]
 
 
+def until_stable(members, group):
+    """Waits until the members share the topic in a stable group. Only such a group tells its protocol."""
+    found = {"group_state": None}
+
+    def is_stable(have):
+        if shared(have) and found["group_state"] != "Stable":
+            found.update(described(group))
+        return found["group_state"] == "Stable"
+
+    return until(members, is_stable), found
+
+
 def share():
     group = "share " + NAME
     both = [member(group) for _ in range(2)]
-    until(both, shared)
-    found = described(group)
+    _, found = until_stable(both, group)
     expect((found["group_state"], len(found["members"]), found["error"]), ("Stable", 2, None))
     both.pop().close()
     until(both, lambda have: have == [[0, 1, 2]])
@@ -246,9 +257,9 @@ def cooperative():
     both = [member(group, listener, **settings)]
     until(both, lambda have: have == [[0, 1, 2]])
     both.append(member(group, **settings))
-    have = until(both, shared)
+    have, found = until_stable(both, group)
     # The first has given up what the second has, and nothing else at any time.
-    expect((listener.revoked, described(group)["protocol_data"]), (have[1], "cooperative-sticky"))
+    expect((listener.revoked, found["protocol_data"]), (have[1], "cooperative-sticky"))
     both.pop().close()
     until(both, lambda have: have == [[0, 1, 2]])
     both.pop().close()
