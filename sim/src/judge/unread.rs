@@ -67,7 +67,13 @@ pub(crate) fn unread_by_group(scene: Scene<'_>, check: &str, id: &GroupId) -> Op
         .iter()
         .filter(|client| client.member.as_ref().is_some_and(|member| member.group == *id));
     let isolated = members.clone().any(|client| client.read_committed);
-    let waits = |input| members.clone().any(|it| scene.restores_behind_skipped_marker(check, it.node, input));
+    let cannot_restore = |node, input| {
+        scene.restores_behind_skipped_marker(check, node, input)
+            || scene
+                .changelog_of(node, input)
+                .is_some_and(|it| scene.gets_no_leader(it) && scene.is_stranded(it))
+    };
+    let waits = |input| members.clone().any(|it| cannot_restore(it.node, input));
     positions_of_group(scene, id)
         .find_map(|it| unread_in(scene, it.partition, it.next, isolated).filter(|it| !waits(it.partition)))
 }

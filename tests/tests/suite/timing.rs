@@ -153,6 +153,23 @@ fn a_processor_that_cannot_restore_its_store_is_explained() {
 }
 
 #[test]
+fn a_blocked_processor_and_its_successor_are_explained() {
+    let mut it = trial_tests::scenario("regressions/changelog-has-no-leader-before-the-first-commit");
+    it.faults[0] =
+        serde_json::from_value(fault("down", "7s", json!({ "crash": { "node": "broker-2" } }), "6s"))
+            .unwrap();
+    let run = run(&it, 1);
+    let wait = run.timeline.waits.iter().find(|it| it.is_reader).expect("the group waits");
+    let holds: Vec<&str> = wait.holds.iter().map(|it| it.what.as_str()).collect();
+    for what in ["sums-1 had an unacknowledged result", "sums-2 could not restore its store"] {
+        assert!(
+            holds.contains(&format!("{what}: sums-counts-changelog-0 had no leader").as_str()),
+            "{holds:?}"
+        );
+    }
+}
+
+#[test]
 fn a_group_that_waits_for_a_dead_member_is_explained() {
     let crash = fault("kill", "10s", json!({ "crash": { "node": "billing" } }), "1s");
     let run = run(&scenario(&json!({ "workload": [shop(json!({})), billing(1)], "faults": [crash] })), 1);

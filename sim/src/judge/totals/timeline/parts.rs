@@ -49,14 +49,14 @@ impl Past<'_> {
             ends.iter().zip(begins).map(|((part, end), begin)| (part.words().into(), end.0 - begin.0));
         // The first look, the last one, and how many there were.
         let mut seen: Vec<(Waiting, Instant, Instant, u64)> = Vec::new();
-        let step = waited.took() / LOOKS;
+        let (step, results) = (waited.took() / LOOKS, self.slow_results(client));
         for at in (0..LOOKS).map(|nth| Instant(waited.from.0 + nth * step + step / 2)) {
             let waiting = match ends.iter().find(|it| at < it.1).map_or(Part::Processing, |it| it.0) {
                 Part::Sending | Part::Answering => self.sending(record, at),
                 Part::Replicating => {
                     self.replicating(partition, at).unwrap_or_else(|| self.sending(record, at))
                 }
-                Part::Reading | Part::Rereading => self.reading(client, record, at),
+                Part::Reading | Part::Rereading => self.reading(client, record, &results, at),
                 Part::Processing if self.is_program(client) => Waiting::uncommitted(&client.name),
                 Part::Processing => self.processing(client, partition, at),
             };

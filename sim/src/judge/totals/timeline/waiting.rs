@@ -1,6 +1,6 @@
 //! The node that a record waits for at one moment, by Kafka's protocol. `causes` says what holds that node up.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, ops::Range, time::Duration};
 
 use trial_model::{
     event::GroupState,
@@ -13,11 +13,14 @@ use super::{
     ClientRecords, Hindrance, Past,
     chronicle::{GroupPast, Life},
 };
+use crate::judge::history::SendOutcome;
 
 /// A follower that lacks a younger record holds nothing up.
 const REPLICATION: Duration = Duration::from_millis(10);
 /// A younger commit holds nothing up.
 const COMMIT: Duration = Duration::from_millis(20);
+/// A younger result of a processor holds nothing up.
+const RESULT: Duration = Duration::from_millis(500);
 /// A node that was refused tries again within this time.
 const BACK_OFF: Duration = Duration::from_millis(1_200);
 /// A coordinator that stops this long before a member may be the reason why its leave is not known.
@@ -28,6 +31,13 @@ pub(super) struct Record {
     pub(super) partition: TopicPartition,
     pub(super) offset: Option<Offset>,
     pub(super) producer: NodeId,
+}
+
+/// A record that a processor has sent.
+pub(super) struct SlowResult {
+    record: Record,
+    /// When it was unacknowledged, and older than [`RESULT`].
+    overdue: Range<Instant>,
 }
 
 /// A node that others wait for.
@@ -251,6 +261,12 @@ impl Past<'_> {
         self.chronicle.nodes.get(&node).and_then(|it| it.owns.at(at)).is_some_and(|it| it.contains(&id))
     }
 
+    /// The member that has got a partition last. One that is blocked has not given it up yet.
+    fn owner<'n>(&self, members: &'n [NodeId], id: TopicPartition, at: Instant) -> Option<&'n NodeId> {
+        let since = |node: &&NodeId| Some(self.chronicle.nodes.get(*node)?.owns.until(at).last()?.0);
+        members.iter().rev().filter(|it| self.owns(**it, id, at)).max_by_key(since)
+    }
+
     /// A member that is blocked in `commitSync` neither polls nor processes.
     fn committing(&self, reader: NodeId, at: Instant) -> Option<Waiting> {
         let member = self.scene.setup.client(reader)?.member.as_ref().filter(|it| it.commits)?;
@@ -279,7 +295,7 @@ impl Past<'_> {
 
     /// In the application.
     pub(super) fn processing(&self, client: &ClientRecords, id: TopicPartition, at: Instant) -> Waiting {
-        let owner = client.members().iter().find(|it| self.owns(**it, id, at));
+        let owner = self.owner(client.members(), id, at);
         owner.and_then(|it| self.committing(*it, at)).unwrap_or_else(|| {
             let what = format!("{} had the record, and processed those before it", client.name);
             Waiting { partition: Some(id), ..Waiting::new(Hindrance::Application, what) }
@@ -287,11 +303,16 @@ impl Past<'_> {
     }
 
     /// Between the high watermark and the application.
-    pub(super) fn reading(&self, client: &ClientRecords, record: Record, at: Instant) -> Waiting {
+    pub(super) fn reading(
+        &self,
+        client: &ClientRecords,
+        record: Record,
+        results: &[SlowResult],
+        at: Instant,
+    ) -> Waiting {
         let (id, none) = (record.partition, (Vec::new(), None));
         let (nodes, group) = client.readers.as_ref().unwrap_or(&none);
         let past = |node: &NodeId| self.chronicle.nodes.get(node);
-        let owns = |node: &&NodeId| self.owns(**node, id, at);
         // A program does not say what it owns. It is the one that reads next.
         let next_read =
             |node: &&NodeId| Some(self.chronicle.partitions.get(&id)?.read.get(*node)?.since(at).first()?.0);
@@ -305,7 +326,7 @@ impl Past<'_> {
                 |id: &&GroupId| self.chronicle.groups.get(*id).is_some_and(|it| !it.processes.is_empty());
             next.filter(|_| group.as_ref().filter(has_members).is_none_or(|it| self.is_settled(it, at)))
         };
-        let reader = match (group, nodes.iter().find(owns).or_else(of_program)) {
+        let reader = match (group, self.owner(nodes, id, at).or_else(of_program)) {
             (Some(_), Some(owner)) => *owner,
             (Some(group), None) => return self.unowned(group, nodes, at),
             (None, _) => nodes.first().copied().unwrap_or(record.producer),
@@ -328,7 +349,13 @@ impl Past<'_> {
                 format!("the transaction that began at @{first} was open"),
             );
         }
+        let result = results.iter().find(|it| it.record.producer == reader && it.overdue.contains(&at));
         match self.way_to_leader(reader, id, at) {
+            // A processor does not poll while its commit waits for its results. So it learns of no new leader, either.
+            Ok(_) | Err(Waiting { kind: Hindrance::FormerLeader, .. }) if let Some(result) = result => {
+                let it = self.sending(result.record, at);
+                Waiting { what: format!("{me} had an unacknowledged result: {}", it.what), ..it }
+            }
             Ok(_) if let Some(waiting) = self.committing(reader, at) => waiting,
             Ok(leader) => {
                 let how = if self.scene.history.programs.has(reader) {
@@ -345,6 +372,25 @@ impl Past<'_> {
             }
             Err(waiting) => waiting,
         }
+    }
+
+    /// The records of a group's processors that waited long for their acknowledgement.
+    pub(super) fn slow_results(&self, client: &ClientRecords) -> Vec<SlowResult> {
+        let history = self.scene.history;
+        let is_processor = |node| client.members().contains(&node) && !history.programs.has(node);
+        let results = history.records.iter().filter(|it| is_processor(it.node)).map(|it| SlowResult {
+            record: Record {
+                partition: history.partitions[it.place as usize].id,
+                offset: it.acked_at,
+                producer: it.node,
+            },
+            overdue: it.at + RESULT..if it.outcome == SendOutcome::InFlight {
+                Instant::FOREVER
+            } else {
+                it.told
+            },
+        });
+        results.filter(|it| !it.overdue.is_empty()).collect()
     }
 
     /// A processor reads an input only when it has restored the store of that partition.
