@@ -31,7 +31,7 @@ def hangs():
 
 
 def quits() -> None:
-    """Exits with an uncommitted record of each partition. So it has fetched the oldest one, whichever broker responds first."""
+    """Exits with an uncommitted record of each partition. So it has fetched the oldest one."""
     partitions = set()
     for order in records(consumer(enable_auto_commit=False)):
         partitions.add(order.partition())
