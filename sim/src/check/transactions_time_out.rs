@@ -103,12 +103,12 @@ fn due(
     now: Timestamp,
 ) -> Option<Vec<(Timeout, Duration)>> {
     let log = broker.replica(coordinator.partition()).filter(|it| it.high_watermark() == it.log.end())?;
-    let state = broker.image().partition(coordinator.partition())?;
-    let config = broker.config();
-    if log.isr()?.committed().len() < config.transaction_state_log_min_isr as usize {
+    // The leader learns of a new ISR from the controller's response. Its metadata may skip a short shrink between two looks.
+    let (leader, config) = (log.leader()?, broker.config());
+    if leader.isr.committed().len() < config.transaction_state_log_min_isr as usize {
         return None;
     }
-    Some(timeouts(coordinator.committed().iter(), config, state.partition_epoch, now))
+    Some(timeouts(coordinator.committed().iter(), config, leader.partition_epoch, now))
 }
 
 /// The ids whose time is over, each with the interval of the search that must find it.

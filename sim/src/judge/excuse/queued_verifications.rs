@@ -37,8 +37,8 @@ impl QueuedVerifications {
         }
     }
 
-    /// Whether the former producer id has a higher epoch, and its last transaction had an unacknowledged record when this one
-    /// began.
+    /// Whether the former producer id has a higher epoch, and its last transaction had a record without an answer when this one
+    /// began, for a leader that this one needs too.
     ///
     /// Kafka: `AddPartitionsToTxnManager.addTxnData` queues one verification for each transactional id.
     pub(crate) fn excuses(
@@ -51,9 +51,17 @@ impl QueuedVerifications {
         let Some(&(former_epoch, replaced)) = self.replaced.get(&transaction.id) else { return false };
         let all = &scene.history.transactions.all;
         let last = all.iter().rfind(|it| it.id == transaction.id && it.began < replaced);
+        let leaders = |at: &u32| {
+            let place = scene.history.records[*at as usize].place;
+            let partition = scene.cluster.partition(scene.history.partitions[place as usize].id);
+            partition.into_iter().flat_map(|it| &it.elected).filter_map(|it| it.leader)
+        };
         let is_queued = |at: &u32| {
             let sent = &scene.history.records[*at as usize];
-            sent.outcome != SendOutcome::Acked || sent.told >= transaction.began
+            let is_answered = matches!(sent.outcome, SendOutcome::Acked | SendOutcome::Failed);
+            (!is_answered || sent.told >= transaction.began)
+                && leaders(at)
+                    .any(|leader| transaction.records.iter().flat_map(leaders).any(|it| it == leader))
         };
         scene.grants(
             &EXCUSE,
@@ -66,30 +74,45 @@ impl QueuedVerifications {
 
 #[cfg(test)]
 mod tests {
-    use trial_model::protocol::{
-        ErrorCode::{InvalidProducerEpoch, ProducerFenced},
-        transactions::TransactionState::Empty,
+    use trial_model::{
+        event::Event,
+        protocol::{
+            ErrorCode::{InvalidProducerEpoch, ProducerFenced},
+            transactions::TransactionState::Empty,
+        },
+        time::Timestamp,
+        units::RecordTag,
     };
 
     use crate::judge::testing::*;
 
     #[test]
-    fn only_an_unacknowledged_record_with_a_higher_epoch_may_reject_a_new_producer_id() {
-        for (former_epoch, sends, error, fired) in [
-            (2, true, InvalidProducerEpoch, 0),
-            (0, true, InvalidProducerEpoch, 1),
-            (2, false, InvalidProducerEpoch, 1),
-            (2, true, ProducerFenced, 1),
+    fn only_an_unanswered_record_with_a_higher_epoch_at_the_same_leader_may_reject_a_new_producer_id() {
+        for (former_epoch, record, leader, error, fired) in [
+            (2, "unanswered", 1, InvalidProducerEpoch, 0),
+            (0, "unanswered", 1, InvalidProducerEpoch, 1),
+            (2, "none", 1, InvalidProducerEpoch, 1),
+            (2, "rejected", 1, InvalidProducerEpoch, 1),
+            (2, "unanswered", 2, InvalidProducerEpoch, 1),
+            (2, "unanswered", 1, ProducerFenced, 1),
         ] {
             let mut bench = Bench::of("producers_fail_for_a_reason").begun();
+            let (state, at) = (Box::new(bench.state(Some(leader), 1, &[1, 2, 3])), bench.next_record());
+            let (partition, from, unclean, active) = (G, None, false, true);
+            bench.say(c(1), Event::LeaderElected { partition, from, state, unclean, at, active });
             bench.txn_state(1, 1, Empty, 4, former_epoch);
             holds(&mut bench, 4, former_epoch).opens(P1, 1);
-            if sends {
+            if record != "none" {
                 bench.send(P1, 1);
+            }
+            if record == "rejected" {
+                bench.fails(P1, 1);
             }
             bench.wait(1).txn_state(1, 1, Empty, 7, 0);
             holds(&mut bench, 7, 0).wait(1).opens(P1, 2);
-            assert_eq!(fails_with(&mut bench, error), fired, "epoch {former_epoch}, {sends}, {error}");
+            let (tag, value, timestamp) = (RecordTag(2), value(P1, 2), Timestamp(0));
+            bench.say(P1, Event::RecordSent { tag, partition, value, timestamp });
+            assert_eq!(fails_with(&mut bench, error), fired, "{former_epoch}, {record}, {leader}, {error}");
         }
     }
 }
