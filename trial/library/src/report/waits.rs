@@ -19,8 +19,13 @@ pub fn behind<'a>(waits: &'a [LongWait], check: &str, headline: &str) -> Option<
         "lag" | "consumers_reach_the_end" => true,
         _ => return None,
     };
-    let is_named = |it: &LongWait| headline.split([' ', ':', ',']).any(|word| word == it.client);
-    waits.iter().filter(|it| it.is_reader == is_reader).max_by_key(|it| (is_named(it), it.took))
+    let headline = format!(" {headline} ");
+    let is_named =
+        |it: &LongWait| [' ', ':', ','].iter().any(|end| headline.contains(&format!(" {}{end}", it.client)));
+    // A broken limit is of one client. Another one's wait does not explain it.
+    let counts =
+        |it: &&LongWait| it.is_reader == is_reader && (is_named(it) || !["wait", "lag"].contains(&check));
+    waits.iter().filter(counts).max_by_key(|it| (is_named(it), it.took))
 }
 
 /// The wait that a failure report explains in place of a wrong decision.
@@ -108,4 +113,27 @@ pub fn of_run(scenario: &Scenario, seed: u64, goes_on: fn() -> bool) -> Vec<Long
 pub fn sentence(wait: &LongWait) -> String {
     let most = wait.holds.first().map_or(String::new(), |it| format!("; {}", held(it)));
     format!("{} waited {} for {}{most}.", wait.client, brief(wait.took), wait.record)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_broken_limit_is_explained_only_by_a_wait_of_its_own_client() {
+        let wait = |client: &str, took| LongWait {
+            client: client.into(),
+            is_reader: true,
+            topic: "jobs".into(),
+            record: "jobs-0 @1".into(),
+            from: 0,
+            took,
+            parts: Vec::new(),
+            holds: Vec::new(),
+        };
+        let waits = [wait("readers", 9), wait("night shift", 1)];
+        let explains = |group| behind(&waits, "lag", &format!("end-to-end latency of {group}: p50 9 s"));
+        assert_eq!(explains("workers"), None);
+        assert_eq!(explains("night shift"), Some(&waits[1]));
+    }
 }
