@@ -278,6 +278,17 @@ fn a_margin_ends_where_the_cure_fails() {
 }
 
 #[test]
+fn a_fault_that_never_begins_gives_no_margin() {
+    let options = [
+        r#"faults=[{ "id": "kill", "when": { "event": { "kind": "log.cleaning" } }, "do": { "crash": { "node": "broker-1" } }, "for": "2s" }]"#,
+        "topology/topics/0/config/max.message.bytes=20",
+    ];
+    let text = assert_cure(&small(PROMPT, &options), "max.message.bytes");
+    assert!(text.contains("holds for runs up to 80 s") && !text.contains("outages"), "{text}");
+    assert!(text.contains("not tested against the fault `kill`, which hit nothing"), "{text}");
+}
+
+#[test]
 fn without_a_cure_nothing_is_recommended() {
     let fire = r#"faults=[{ "id": "fire", "when": { "at": "10s" }, "do": { "lose_disk": { "node": "broker-1" } }, "for": "1s" }]"#;
     let scenario = small(r#""no_loss""#, &[fire]);

@@ -16,7 +16,10 @@ use super::{
     proposal::{Means, Proposal},
     search::Tried,
 };
-use crate::{scenario::values::Seed, search::lab::Lab};
+use crate::{
+    scenario::values::Seed,
+    search::{lab::Lab, shrink::idle},
+};
 
 /// The delays of shifted faults. They are no multiples of Kafka's usual intervals.
 const SHIFTS: [Duration; 2] = [Duration::from_millis(1_300), Duration::from_millis(7_700)];
@@ -180,7 +183,15 @@ impl Examiner<'_> {
     /// The margin, and whether shifted faults show that the candidate holds by luck. `None` if the search was stopped.
     fn margin(&self, it: &Candidate) -> Option<(Margin, bool)> {
         let (seed, before) = &self.plain[self.broken[0]];
-        let scenario = it.changed.scenario.with_drawn_times(*seed);
+        let mut scenario = it.changed.scenario.with_drawn_times(*seed);
+        let hit = &self.outcome(it, self.broken[0])?.faults;
+        let idle_faults: Vec<String> =
+            scenario.faults.iter().map(|it| it.id.clone()).filter(|id| !hit.contains(id)).collect();
+        // A fault that does not happen is no outage that the cure has withstood.
+        if !idle_faults.is_empty() {
+            let keep = |_, run| idle::without(&scenario, &run);
+            scenario = self.lab.run("margin", &[(&scenario, *seed)], false, keep).pop()??;
+        }
         let run = |all: &[Scenario]| -> Option<Vec<Outcome>> {
             let work: Vec<(&Scenario, u64)> = all.iter().map(|it| (it, *seed)).collect();
             self.lab.run("margin", &work, false, |_, run| Outcome::of(run)).into_iter().collect()
@@ -194,6 +205,7 @@ impl Examiner<'_> {
             fails: None,
             fails_later: None,
             magnitudes: Vec::new(),
+            idle_faults,
         };
         let shifted: Vec<Scenario> = SHIFTS.into_iter().map_while(|by| later(&scenario, by)).collect();
         for (by, after) in SHIFTS.into_iter().zip(run(&shifted)?) {

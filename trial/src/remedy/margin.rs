@@ -32,6 +32,8 @@ pub struct Margin {
     pub fails_later: Option<Duration>,
     /// The same for the faults that have a magnitude.
     pub magnitudes: Vec<MagnitudeMargin>,
+    /// The ids of the faults that never began or hit nothing. The margin is of the scenario without them.
+    pub idle_faults: Vec<String>,
 }
 
 impl Margin {

@@ -1,6 +1,7 @@
 //! The result of a search as text and as JSON.
 
 use serde_json::{Value, json};
+use trial_model::printable::printable;
 use trial_sim::{Scenario, acted::ActedSetting};
 
 use super::{
@@ -70,7 +71,7 @@ fn deed(it: &ActedSetting) -> String {
         value if value.parse::<i64>() == Ok(i64::MAX) => ", which has no limit,".into(),
         value => format!("={value}"),
     };
-    trial_model::printable::printable(&format!("{}{value} {}", it.key, it.what)).into_owned()
+    printable(&format!("{}{value} {}", it.key, it.what)).into_owned()
 }
 
 /// Text on as many lines as it needs, below a label.
@@ -126,6 +127,9 @@ fn table(found: &Found) -> String {
         }
         out.extend(it.margin.iter().map(|it| format!("    {}\n", it.text())));
         out.extend(it.margin.iter().flat_map(|it| &it.magnitudes).map(|it| format!("    {}\n", it.text())));
+        for id in it.margin.iter().flat_map(|it| &it.idle_faults) {
+            out += &format!("    not tested against the fault `{}`, which hit nothing\n", printable(id));
+        }
     }
     out
 }
@@ -215,6 +219,7 @@ pub fn document(found: &Found, scenario: &Scenario) -> Value {
                 "fails_at": it.fails.map(|percent| it.nanos(percent)),
                 "fails_if_later_by": it.fails_later.map(|by| crate::scenario::values::Span(by).nanos()),
                 "magnitudes": magnitudes,
+                "idle_faults": it.idle_faults,
             })
         });
         json!({

@@ -14,7 +14,7 @@ mod written;
 
 // The passes, in the order in which they run.
 mod stalls;
-mod idle;
+pub(crate) mod idle;
 mod second_cluster;
 mod faults;
 mod length;
