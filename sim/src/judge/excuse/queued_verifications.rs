@@ -75,13 +75,12 @@ impl QueuedVerifications {
 #[cfg(test)]
 mod tests {
     use trial_model::{
-        event::Event,
+        event::{Event, RecordTag},
         protocol::{
             ErrorCode::{InvalidProducerEpoch, ProducerFenced},
             transactions::TransactionState::Empty,
         },
         time::Timestamp,
-        units::RecordTag,
     };
 
     use crate::judge::testing::*;
