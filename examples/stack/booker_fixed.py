@@ -8,7 +8,7 @@ from functools import cache
 
 import orders
 import psycopg
-from confluent_kafka import Consumer, KafkaException
+from confluent_kafka import Consumer, KafkaError, KafkaException
 
 log = logging.getLogger("booker")
 
@@ -46,3 +46,7 @@ while True:
         # This fails if the partition has gone to another member, which then reads the order again.
         with suppress(KafkaException):
             consumer.store_offsets(record)
+    elif record is not None and (error := record.error()) and error.code() == KafkaError.NOT_COORDINATOR:
+        # librdkafka does not retry such an OffsetFetch (its issue 5586), and would never read these partitions.
+        consumer.unsubscribe()
+        consumer.subscribe(["orders"])
