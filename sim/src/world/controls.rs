@@ -198,6 +198,9 @@ impl World {
         }
         // In a start under load, the first requests of clients wait for the new cluster.
         slot.is_port_closed = node.role() == NodeRole::Broker && slot.incarnation > 1;
+        if self.slots[index].is_port_closed && !self.runs_kafka(index) {
+            self.network.closed_to_programs.insert(node);
+        }
         match self.slots[index].is_port_closed || self.runs_kafka(index) {
             true => self.network.process_started_with_closed_port(node),
             false => self.network.process_started(now, node),

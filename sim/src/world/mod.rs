@@ -81,7 +81,7 @@ mod tally;
 use trial_model::{
     command::NodeCommand,
     disk::DiskReply,
-    event::Event,
+    event::{BrokerState, Event},
     machine::{Effects, Input, NodeSetup, Outgoing},
     node::{Node, Role},
     protocol::Request,
@@ -446,6 +446,9 @@ impl World {
         if slot.is_port_closed && node.is_listening() {
             slot.is_port_closed = false;
             self.network.process_started(self.now, slot.id);
+        }
+        if self.network.closed_to_programs.contains(slot.id) && accepts_programs(node, &effects.events) {
+            self.network.closed_to_programs.remove(slot.id);
         }
         if self.pods.is_some() {
             self.pod_stepped(index, &effects.events, node);
@@ -852,4 +855,13 @@ fn create_no_topic(outgoing: &mut Outgoing) {
     {
         request.allow_auto_topic_creation = false;
     }
+}
+
+/// Whether a restarted broker opens its port to programs in this step. Kafka opens it when the broker is unfenced. The
+/// model serves a moment earlier, with metadata that lacks the broker itself, and that can stall a real client. A port
+/// at which requests wait stays open.
+fn accepts_programs(node: &Node, events: &[Event]) -> bool {
+    let holds_requests = matches!(node, Node::Broker(broker) if node.is_listening() && !broker.is_serving());
+    holds_requests
+        || events.iter().any(|it| matches!(it, Event::BrokerStateChanged { state: BrokerState::Running }))
 }

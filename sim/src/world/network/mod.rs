@@ -150,6 +150,8 @@ pub struct Network {
     black_holes: BTreeMap<ConnectionId, Option<FaultId>>,
     /// The nodes that run the user's programs.
     pub(super) programs: NodeSet,
+    /// The brokers that refuse the connections of programs, even if their port is open to other nodes.
+    pub(super) closed_to_programs: NodeSet,
     /// Gets the bytes between programs and brokers.
     pub capture: Option<crate::trace::capture::Capture>,
     /// What has reached the machines of programs, and was not taken yet.
@@ -217,6 +219,7 @@ impl Network {
             faults_version: 0,
             black_holes: BTreeMap::new(),
             programs: NodeSet::new(),
+            closed_to_programs: NodeSet::new(),
             capture: None,
             arrivals: Vec::new(),
         }
@@ -385,10 +388,11 @@ impl Network {
             Occurrence::Timer { peer, .. } => *peer,
         };
         let peer = self.place(from);
+        let is_refused = self.closed_to_programs.contains(owner) && self.programs.contains(from);
         let (link, mut wire) = self.link(at, me, peer);
         let input = match what {
             Occurrence::Packet { connection, to_server, received, body } => {
-                let is_listening = power == Power::Running;
+                let is_listening = power == Power::Running && !is_refused;
                 link.receive(&mut wire, connection, to_server, received, body, is_listening)
             }
             Occurrence::Timer { connection, is_server, timer, .. } => {
