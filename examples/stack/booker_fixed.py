@@ -36,6 +36,8 @@ consumer = Consumer(
         "auto.offset.reset": "earliest",
         "enable.auto.offset.store": False,
         "allow.auto.create.topics": True,
+        # If the Metadata request before a join is lost, librdkafka joins only at the next refresh.
+        "topic.metadata.refresh.interval.ms": 30_000,
     }
 )
 consumer.subscribe(["orders"])
