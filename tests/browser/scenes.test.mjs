@@ -22,7 +22,9 @@ const offered = tab => tab.value('[...document.querySelector("[aria-label=Scene]
 const choose = (tab, scene) => tab.value(`(it => { it.value = '${scene}'; it.dispatchEvent(new Event('change')); })(document.querySelector('[aria-label=Scene]'))`);
 
 async function assertShows(tab, seconds, statements, picture = VIEW) {
-  await tab.value(`${picture}.go(${seconds * 1e6})`);
+  // In `trial view`, each frame moves the picture to the moment of the page.
+  if (picture === VIEW) await tab.value(`trial.view.select(trial.steps.eventAt(${seconds * 1e6})); trial.drawNow()`);
+  else await tab.value(`${picture}.go(${seconds * 1e6})`);
   const drawn = await shown(tab, picture);
   assert.deepEqual(statements.map(it => contradiction(drawn, it)).filter(Boolean), []);
 }
