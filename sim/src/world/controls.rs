@@ -196,9 +196,9 @@ impl World {
         if self.director.holds(node) {
             slot.hold();
         }
-        // In a start under load, the first requests of clients wait for the new cluster.
+        // In a start under load, the first requests of the model's clients wait for the new cluster.
         slot.is_port_closed = node.role() == NodeRole::Broker && slot.incarnation > 1;
-        if self.slots[index].is_port_closed && !self.runs_kafka(index) {
+        if node.role() == NodeRole::Broker && !self.runs_kafka(index) {
             self.network.closed_to_programs.insert(node);
         }
         match self.slots[index].is_port_closed || self.runs_kafka(index) {

@@ -857,9 +857,9 @@ fn create_no_topic(outgoing: &mut Outgoing) {
     }
 }
 
-/// Whether a restarted broker opens its port to programs in this step. Kafka opens it when the broker is unfenced. The
-/// model serves a moment earlier, with metadata that lacks the broker itself, and that can stall a real client. A port
-/// at which requests wait stays open.
+/// Whether a broker opens its port to programs in this step. Kafka opens it when the broker is unfenced. The model
+/// serves a moment earlier, with metadata that lacks the broker itself, and that can stall a real client. A port at
+/// which requests wait stays open.
 fn accepts_programs(node: &Node, events: &[Event]) -> bool {
     let holds_requests = matches!(node, Node::Broker(broker) if node.is_listening() && !broker.is_serving());
     holds_requests
