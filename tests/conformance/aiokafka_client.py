@@ -6,7 +6,8 @@ import aiokafka
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 from aiokafka.admin.config_resource import ConfigResource
-from aiokafka.errors import KafkaError, MessageSizeTooLargeError
+from aiokafka.errors import KafkaError, MessageSizeTooLargeError, for_code
+from aiokafka.protocol.commit import OffsetFetchRequest
 
 import aiokafka_transactions
 from trying import BOOTSTRAP, CREATES, SECURITY, Commits, expect, kill, topic, tries
@@ -194,6 +195,24 @@ async def committed(it):
     return [await it.committed(partition) for partition in PARTITIONS]
 
 
+async def stored(it) -> list[int]:
+    """The committed offsets during a failover. `committed` ignores an error for the whole group, and answers None."""
+    coordinator = it._coordinator
+    request = OffsetFetchRequest(coordinator.group_id, [(GROUPED, [partition.partition for partition in PARTITIONS])])
+    while True:
+        await coordinator.ensure_coordinator_known()
+        try:
+            response = await coordinator._send_req(request)
+            if response.error_code:
+                raise for_code(response.error_code)()
+            return [offset for _, offset, _, _ in sorted(response.topics[0][1])]
+        except KafkaError as error:
+            if not error.retriable:
+                raise
+            coordinator.coordinator_dead()
+            await asyncio.sleep(0.1)
+
+
 async def goes_on():
     await with_admin(lambda admin: admin.create_topics([NewTopic(GROUPED, 3, 3)]))
     await asyncio.sleep(1)
@@ -278,8 +297,8 @@ async def coordinator_dies():
         await it.commit()
         commits.took(have)
         if len(values) % 10 == 0:
-            commits.found(dict(zip(PARTITIONS, await committed(it))))
-    expect((sorted(values), await committed(it)), (sorted(MANY), [30, 30, 30]))
+            commits.found(dict(zip(PARTITIONS, await stored(it))))
+    expect((sorted(values), await stored(it)), (sorted(MANY), [30, 30, 30]))
     # It cannot be stopped while it waits to ask a broker again that was not there.
     expect(await asyncio.to_thread(killed.wait, TIMEOUT), 0)
     await asyncio.sleep(2)

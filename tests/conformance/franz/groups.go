@@ -376,6 +376,13 @@ func coordinatorDies(ctx context.Context, group string, options []kgo.Opt) {
 		check(ctx.Err())
 	}
 	until(ctx, "everything is committed", func() bool {
+		// After its session has ended, it can commit only what it has read again.
+		soon, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		defer cancel()
+		defer it.AllowRebalance()
+		for _, record := range it.PollRecords(soon, 100).Records() {
+			expect(record.Offset >= acknowledged[record.Partition], true)
+		}
 		err := it.CommitUncommittedOffsets(ctx)
 		return err == nil && fmt.Sprint(committed(ctx, group)) == fmt.Sprint(all)
 	})

@@ -21,6 +21,8 @@ program() {
   timeout 60 java $JAVA_OPTIONS -cp "$WORK/classes:$WORK/jars/*" "${words[@]}" 2>"$work/err" || { cat "$work/err"; return 1; }
 }
 tool() { program "org.apache.kafka.tools.$1" "${@:2}"; }
+# Leaves the output of kafka-dump-log in $work/dumped, and prints its error.
+dump_log() { tool DumpLogSegments "$@" >"$work/dumped" || { cat "$work/err"; return 1; }; }
 topics() { tool TopicCommand --bootstrap-server "$BOOTSTRAP" "$@"; }
 
 # Repeats a command until it prints this, for at most a minute.

@@ -124,11 +124,11 @@ tries "kafka-metadata-quorum" quorum
 dump() {
   local all of_groups
   all=$(find "$DATA"/broker-*/topic* -name '*.log' -size +0 | sort | paste -sd ,)
-  tool DumpLogSegments --files "$all" --deep-iteration --max-message-size 8000000 >"$work/dumped" || return 1
+  dump_log --files "$all" --deep-iteration --max-message-size 8000000 || return 1
   ! grep -i -e "isvalid: false" -e mismatch -e "non-consecutive" "$work/dumped" || return 1
   # Only the log of our group's partition knows our group's name.
   of_groups=$(grep -rl "$topic" "$DATA"/broker-*/topic* --include '*.log' | paste -sd ,)
-  tool DumpLogSegments --files "$of_groups" --offsets-decoder >"$work/dumped" || return 1
+  dump_log --files "$of_groups" --offsets-decoder || return 1
   # A member of the group that speaks KIP-848 came and went, and so did its group, in the logs of all three brokers.
   same "$(grep -c "\"type\":\"3\",\"data\":{\"groupId\":\"$topic-new\"}.*payload: <DELETE>" "$work/dumped")" 3 || return 1
   same "$(grep -c "\"type\":\"8\",\"data\":{\"groupId\":\"$topic-new\".*\"memberEpoch\":2" "$work/dumped")" 3 || return 1

@@ -62,17 +62,17 @@ tries "kafka-features" features
 
 # The files beside the logs are complete while a broker is stopped.
 dump() {
-  tool DumpLogSegments --transaction-log-decoder --files "$(grep -rl "$topic" "$DATA"/broker-3/topic* --include '*.log' | paste -sd ,)" >"$work/dumped" || return 1
+  dump_log --transaction-log-decoder --files "$(grep -rl "$topic" "$DATA"/broker-3/topic* --include '*.log' | paste -sd ,)" || return 1
   # The transactional id was registered, began a transaction, and nothing has ended it so far.
   same "$(grep "{\"transactionalId\":\"$topic\"}" "$work/dumped" | sed 's/.*"transactionStatus":\([0-9]\).*/\1/' | paste -sd ' ')" "0 1" || return 1
   local log
   log=$(readlink -f "$DATA/broker-3/$topic-0")
-  tool DumpLogSegments --print-data-log --files "$log/00000000000000000000.log,$log/00000000000000000000.txnindex,$(ls "$log"/*.snapshot)" >"$work/dumped" || return 1
+  dump_log --print-data-log --files "$log/00000000000000000000.log,$log/00000000000000000000.txnindex,$(ls "$log"/*.snapshot)" || return 1
   same "$(grep -c "endTxnMarker: ABORT coordinatorEpoch: " "$work/dumped")" 1 || return 1
   same "$(grep -c "^version: 0 producerId: [0-9]* firstOffset: 0 lastOffset: 5 lastStableOffset: 6" "$work/dumped")" 1 || return 1
   same "$(grep -c "^producerId: [0-9]* producerEpoch: [0-9]* coordinatorEpoch: [0-9]* currentTxnFirstOffset: OptionalLong.empty" "$work/dumped")" 1 || return 1
   # All other files of these kinds can be read, too.
-  tool DumpLogSegments --files "$(find "$DATA"/broker-3/topic* -name '*.snapshot' -o -name '*.txnindex' | paste -sd ,)" >"$work/dumped" || return 1
+  dump_log --files "$(find "$DATA"/broker-3/topic* -name '*.snapshot' -o -name '*.txnindex' | paste -sd ,)" || return 1
   ! grep -i -e failed -e corrupt "$work/dumped"
 }
 "$HERE/node" stop broker-3
