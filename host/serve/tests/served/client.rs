@@ -2,7 +2,11 @@
 
 #![allow(dead_code, reason = "each test file uses a part of it")]
 
-use std::{collections::HashMap, net::TcpListener, time::Duration};
+use std::{
+    collections::HashMap,
+    net::TcpListener,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use bytes::Bytes;
 use tokio::{
@@ -79,8 +83,10 @@ pub fn stamped(values: &[&str], stamp: Option<ProducerStamp>) -> Batch {
     if let Some(stamp) = stamp {
         batch.producer(stamp);
     }
+    // Retention would delete old records in the middle of a test.
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
     for value in values {
-        batch.push(Timestamp(1_700_000_000_000), None, Some(value.as_bytes()), &[]);
+        batch.push(Timestamp(now.try_into().unwrap_or(i64::MAX)), None, Some(value.as_bytes()), &[]);
     }
     batch.build()
 }

@@ -166,6 +166,7 @@ async fn a_follower_returns_after_retention() -> Tested {
         for broker in layout.brokers.values_mut() {
             broker.log_retention_check_interval_ms = Duration::from_millis(200);
         }
+        layout.topics[0].config = vec![("retention.ms".into(), "1".into())];
         returns(layout, true, false).await?;
     }
     Ok(())
