@@ -3,7 +3,7 @@
 # `here` is the directory with its pom.xml. TRIAL_NODE names a binary that is built already.
 
 # Copies the jars to `$jars` once, compiles the source file `$1`, and starts three brokers from port `$2` on and three
-# controllers. What runs and what was written goes away with the script.
+# controllers. What runs goes away with the script, and so does what was written, unless the script fails.
 begin() {
   jars=${WORK:-$PWD/target/conformance}/$(basename "$here")-jars
   if [ ! -d "$jars" ]; then
@@ -24,8 +24,9 @@ begin() {
   python3 "$here/../asking.py" create ready || { node logs; exit 1; }
 }
 stop() {
+  local status=$?
   cat "$WORK"/*.pid 2>/dev/null | xargs -r kill -9 2>/dev/null || true
-  rm -rf "$WORK"
+  if [ "$status" = 0 ]; then rm -rf "$WORK"; else echo "the logs and the brokers' data are in $WORK" >&2; fi
 }
 node() { "$here/../node" "$@"; }
 # Becomes a program of Java that logs warnings. Its properties and its class follow.
