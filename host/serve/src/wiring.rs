@@ -164,6 +164,7 @@ impl Wiring {
         let (requests, arriving) = unbounded_channel();
         let (network, handlers) = threads(id, node.thread_counts(), metrics.as_deref());
         let own = ClusterBook { names: view.names(), log_dir, ..book.book.clone() };
+        view.set_book(own.clone());
         let book = Arc::new(AddressBook { book: own, security: book.security.clone() });
         let node = book.security.iter().fold(node, |node, it| node.with_access(Arc::clone(&it.access)));
         watch.happened(id, Happened::Started);

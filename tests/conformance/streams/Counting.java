@@ -99,7 +99,7 @@ class Counting {
     static void judge(String name, int count) {
         int[] times = new int[count];
         Map<String, Integer> counts = new TreeMap<>();
-        long end = System.nanoTime() + Duration.ofMinutes(2).toNanos();
+        long end = System.nanoTime() + Duration.ofMinutes(2).toNanos(), read = System.nanoTime();
         try (var it = new KafkaConsumer<>(settings("isolation.level", "read_committed"), new StringDeserializer(), new StringDeserializer())) {
             var partitions = IntStream.range(0, PARTITIONS).mapToObj(n -> new TopicPartition(output(name), n)).toList();
             it.assign(partitions);
@@ -109,6 +109,7 @@ class Counting {
                 for (var record : it.poll(Duration.ofMillis(200))) {
                     String[] words = record.value().split(" ");
                     times[Integer.parseInt(words[0])]++;
+                    read = System.nanoTime();
                     counts.merge(record.key(), Integer.parseInt(words[1]), Math::max);
                 }
                 if (last == end && IntStream.of(times).allMatch(n -> n > 0)) last = Math.min(end, System.nanoTime() + 3_000_000_000L);
@@ -117,6 +118,21 @@ class Counting {
         long missing = IntStream.of(times).filter(n -> n == 0).count(), twice = IntStream.of(times).filter(n -> n > 1).count();
         int total = counts.values().stream().mapToInt(n -> n).sum();
         System.out.printf("missing %d, twice %d, counted %d%n", missing, twice, total - count);
+        if (missing > 0) {
+            System.err.printf("%d outputs are lost: a later one of their key exists. The last output came %d s ago%n",
+                lost(times), Duration.ofNanos(System.nanoTime() - read).toSeconds());
+        }
+    }
+
+    /** The outputs of a key come in order. So those behind its last one may only be late. */
+    static int lost(int[] times) {
+        boolean[] later = new boolean[KEYS];
+        int lost = 0;
+        for (int number = times.length - 1; number >= 0; number--) {
+            if (times[number] > 0) later[number % KEYS] = true;
+            else if (later[number % KEYS]) lost++;
+        }
+        return lost;
     }
 
     public static void main(String[] words) throws Exception {

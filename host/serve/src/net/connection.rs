@@ -549,9 +549,10 @@ impl PendingRequest {
             call.set_volume(volume);
         }
         let delay = interference.as_ref().map_or(Duration::ZERO, |interference| interference.delay);
+        let book = server.view.book();
         let frame = match (interference, response) {
-            (Some(interference), response) => interference.write(&call, response, &server.book),
-            (None, Some(response)) => write_response(&call, &response, &server.book).map(Some),
+            (Some(interference), response) => interference.write(&call, response, &book),
+            (None, Some(response)) => write_response(&call, &response, &book).map(Some),
             (None, None) => Ok(None),
         };
         Ok(ReadyResponse { frame: frame.map_err(|error| error.to_string())?, delay, names })

@@ -1,5 +1,5 @@
-//! The part of a broker's metadata that its connections use: topic ids, whether all expected brokers are listed, passwords
-//! and ACLs.
+//! The part of a broker's metadata that its connections use: topic ids, racks, whether all expected brokers are listed,
+//! passwords and ACLs.
 
 use std::{
     collections::BTreeMap,
@@ -15,7 +15,7 @@ use trial_model::{
     security::{Authorizer, ScramCredential, ScramMechanism},
     units::{BrokerEpoch, NodeId, NodeSet, TopicId, UserName},
 };
-use trial_wire::TopicNames;
+use trial_wire::{ClusterBook, TopicNames};
 
 /// How long a starting broker lets its clients wait for complete metadata.
 const OPENING_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,6 +38,8 @@ pub(crate) struct MetadataView {
     topics: Mutex<KnownTopics>,
     /// The same topics by id, for frames and for the names of directories.
     names: TopicNames,
+    /// What responses are written with. Its racks follow the metadata: a process lacks the settings of the others.
+    book: Mutex<Arc<ClusterBook>>,
     /// `None` in a cluster without security.
     access: Option<Mutex<KnownAccess>>,
 }
@@ -70,8 +72,8 @@ impl MetadataView {
         }
         // The broker epoch from before the restart no longer counts.
         registrations.lock().unwrap_or_else(PoisonError::into_inner).remove(&node);
-        let (topics, names) = Default::default();
-        MetadataView { node, expected, registrations, complete, topics, names, access: None }
+        let (topics, names, book) = Default::default();
+        MetadataView { node, expected, registrations, complete, topics, names, book, access: None }
     }
 
     /// The same view with passwords and ACLs, if the cluster `is_secure`.
@@ -123,6 +125,16 @@ impl MetadataView {
         self.names.clone()
     }
 
+    /// Sets the book of the node, before its first step.
+    pub(crate) fn set_book(&self, book: ClusterBook) {
+        *self.book.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(book);
+    }
+
+    /// That book, with the racks that the brokers have registered.
+    pub(crate) fn book(&self) -> Arc<ClusterBook> {
+        Arc::clone(&self.book.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
     /// Updates the view after a step of the node with these events.
     pub(crate) fn stepped(&self, events: &[Event], node: &Node) {
         for event in events {
@@ -155,6 +167,11 @@ impl MetadataView {
             if self.expected.iter().all(listed) {
                 self.complete.close();
             }
+        }
+        let racks = image.brokers().filter_map(|(id, it)| Some((id, it.rack.clone()?))).collect();
+        let mut book = self.book.lock().unwrap_or_else(PoisonError::into_inner);
+        if book.racks != racks {
+            Arc::make_mut(&mut book).racks = racks;
         }
         let mut topics = self.topics.lock().unwrap_or_else(PoisonError::into_inner);
         let last = image.topics().last().map(|(id, _)| id);

@@ -136,6 +136,11 @@ impl Client {
     }
 
     async fn send_request(&mut self, address: &str, request: &Request) -> Tested<Response> {
+        Ok(self.exchange(address, request).await?.0)
+    }
+
+    /// The response to a request, and its frame.
+    pub async fn exchange(&mut self, address: &str, request: &Request) -> Tested<(Response, Bytes)> {
         if !self.streams.contains_key(address) {
             self.streams.insert(address.to_owned(), TcpStream::connect(address).await?);
         }
@@ -149,7 +154,8 @@ impl Client {
         let size = stream.read_u32().await?;
         let mut answer = vec![0; size as usize];
         stream.read_exact(&mut answer).await?;
-        Ok(read_response(&mut call, Bytes::from(answer), &mut session)?)
+        let answer = Bytes::from(answer);
+        Ok((read_response(&mut call, answer.clone(), &mut session)?, answer))
     }
 
     /// Sends a request to each broker in turn until one responds.

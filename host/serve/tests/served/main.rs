@@ -14,6 +14,7 @@ mod kept;
 mod kill_nine;
 mod metrics;
 mod quotas;
+mod racks;
 mod recorded;
 mod request_faults;
 mod threads;
