@@ -9,8 +9,12 @@ import sheet
 import sidebyside
 
 FOLDER = clusters.ROOT / "target" / "likeness"
-# On a busy machine a broker may be silent for a while. It would lose its partitions, and leader epochs would grow.
-SETTINGS = ["broker.session.timeout.ms=600000"]
+SETTINGS = [
+    # On a busy machine a broker may be silent for a while. It would lose its partitions, and leader epochs would grow.
+    "broker.session.timeout.ms=600000",
+    # The clusters start one after the other, so they would delete their empty groups at different times.
+    "offsets.retention.check.interval.ms=86400000",
+]
 
 
 def run(seed: str, sequences: list[int], with_acls: bool, goes_on: bool, is_known: Callable[[str, str], bool]) -> int:
