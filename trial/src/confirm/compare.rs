@@ -76,6 +76,8 @@ pub(super) struct ModelRuns {
     pub others: Vec<Facts>,
     /// Runs the next seed.
     pub more: Box<dyn Iterator<Item = Facts>>,
+    /// Repeats the first run with the settings that Kafka gets, if these are others.
+    pub with_settings_of_kafka: Option<Box<dyn Fn() -> Facts>>,
 }
 
 /// The findings of at least this severity that only `one` has, the gravest first.
@@ -148,7 +150,11 @@ impl ModelRuns {
     fn weigh(&mut self, kafka: &Facts) -> (Vec<Difference>, Option<String>) {
         self.run_until(|model| model.unexplained(kafka).is_empty());
         let differences = self.unexplained(kafka);
-        if !differences.is_empty() {
+        if let Some(first) = differences.first() {
+            if self.is_explained_by_settings(kafka) {
+                let why = format!("{}: with the settings that Kafka can have, the model agrees", first.what);
+                return (Vec::new(), Some(why));
+            }
             return (differences, mismatch(&self.first.hits, &kafka.hits, true));
         }
         let by_chance = |names: Vec<String>, what: &str| {
@@ -159,6 +165,15 @@ impl ModelRuns {
             .or_else(|| by_chance(only_in(kafka, &self.first, Severity::Incidental), "came up only on Kafka"))
             .or_else(|| unseen.map(|it| format!("{} fails in the model, and must look into a server", it.0)));
         (differences, because)
+    }
+
+    /// Whether the model has all that it lacked once it gets Kafka's settings.
+    fn is_explained_by_settings(&mut self, kafka: &Facts) -> bool {
+        let Some(run) = &self.with_settings_of_kafka else { return false };
+        self.others.push(run());
+        let is_explained = self.unexplained(kafka).is_empty();
+        self.others.pop();
+        is_explained
     }
 
     fn difference(&self, name: &str, kafka: &Facts) -> Difference {

@@ -130,6 +130,10 @@ impl Staged {
             (heard.has_tls_failure() && !for_kafka.has_tls_on_kafka())
                 .then(|| "a rejected certificate: this run has no TLS on Kafka".into())
         });
+        let with_settings_of_kafka = staging::with_settings_of_kafka(&placed).map(|scenario| {
+            let blind = blind.clone();
+            Box::new(move || watched(&scenario, seed, None, &blind).0) as Box<dyn Fn() -> Facts>
+        });
         let more = (1..=OTHER_SEEDS).map(move |nth| watched(&placed, seed, Some(nth), &blind).0);
         Staged {
             scenario: impossible.map_or(Ok(for_kafka), |it| Err(format!("Kafka's servers cannot have {it}"))),
@@ -140,6 +144,7 @@ impl Staged {
                 first: facts,
                 others: Vec::new(),
                 more: Box::new(more),
+                with_settings_of_kafka,
             },
         }
     }

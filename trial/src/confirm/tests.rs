@@ -32,8 +32,13 @@ fn leaderless(seconds: u64) -> Facts {
 /// The first run of the model is the one in question.
 fn confirm(model: &[Facts], kafka: &[Facts]) -> Confirmation {
     let mut more = Box::new(Vec::from(model).into_iter());
-    let model =
-        ModelRuns { first: more.next().unwrap(), unjudged: Default::default(), others: Vec::new(), more };
+    let model = ModelRuns {
+        first: more.next().unwrap(),
+        unjudged: Default::default(),
+        others: Vec::new(),
+        more,
+        with_settings_of_kafka: None,
+    };
     let mut staged =
         Staged { scenario: Err(String::new()), left_out: Vec::new(), known_differences: Vec::new(), model };
     let runs = kafka.iter().map(|it| staged.compare(it)).collect();
@@ -140,4 +145,25 @@ fn a_fault_hits_the_leader_of_a_topic_that_is_created_again_later() {
         "faults": [{ "id": "nap", "when": { "at": "1500ms" }, "do": { "pause": { "node": "broker-1" } }, "for": "1ms" }] }"#;
     let facts = watched(&serde_json::from_str(text).unwrap(), 1, None, &[]).0;
     assert!(facts.hits[0].roles[0].contains("a leader of orders"), "{:?}", facts.hits);
+}
+
+#[test]
+fn a_difference_that_comes_from_a_key_of_the_model_is_not_held_against_kafka() {
+    let text = include_str!(
+        "../../../scenarios/regressions/transaction-times-out-while-the-application-aborts.scenario.json"
+    );
+    let scenario: Scenario = serde_json::from_str(text).unwrap();
+    let mut staged = Staged::of(&scenario, 1, "4.3.1");
+    // Kafka's first epoch is 0. Its producer gets INVALID_PRODUCER_EPOCH then, and no other producer id.
+    let on_kafka = serde_json::from_str(&text.replace("32765", "0")).unwrap();
+    let kafka = Facts { hits: staged.model.first.hits.clone(), ..watched(&on_kafka, 1, None, &[]).0 };
+    let played = staged.compare(&kafka);
+    assert_eq!(played.answer, Answer::NotStaged, "{played:?}");
+    assert!(played.because.unwrap().contains("with the settings that Kafka can have"));
+
+    let mut slower = kafka.clone();
+    slower.figures.insert(Figure::WithoutLeader, 60 * SECOND);
+    assert_eq!(staged.compare(&slower).answer, Answer::Parts);
+    staged.model.with_settings_of_kafka = None;
+    assert_eq!(staged.compare(&kafka).answer, Answer::Parts);
 }
