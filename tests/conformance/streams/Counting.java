@@ -119,7 +119,7 @@ class Counting {
         int total = counts.values().stream().mapToInt(n -> n).sum();
         System.out.printf("missing %d, twice %d, counted %d%n", missing, twice, total - count);
         if (missing > 0) {
-            System.err.printf("%d outputs are lost: a later one of their key exists. The last output came %d s ago%n",
+            System.err.printf("%d missing outputs have a later output of the same key, so they are lost. The last output was read %d s ago%n",
                 lost(times), Duration.ofNanos(System.nanoTime() - read).toSeconds());
         }
     }
