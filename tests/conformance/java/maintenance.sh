@@ -148,7 +148,7 @@ cancelled() {
 }
 tries "kafka-reassign-partitions --cancel" cancelled
 
-either_has_begun() { { has_begun killed 3; has_begun killed 4; } | sort -u; }
+either_has_begun() { has_begun killed 3 || has_begun killed 4; }
 # Both replicas move, so that in the end all records are read from copies.
 killed() {
   forget_rates && fill killed 1:2 && write_plan killed '"replicas":[3,4]' || return 1

@@ -30,7 +30,10 @@ becomes() {
   local wanted=$1 found end=$((SECONDS + 60))
   shift
   until found=$("$@") && [ "$found" == "$wanted" ]; do
-    [ $SECONDS -lt $end ] || { echo "'$found' instead of '$wanted'"; return 1; }
+    if [ $SECONDS -ge $end ]; then
+      same "$found" "$wanted" && echo "$* printed '$wanted', but failed"
+      return 1
+    fi
     sleep 0.5
   done
 }
