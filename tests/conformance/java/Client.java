@@ -503,8 +503,9 @@ class Client {
     static void newStatics() throws Exception {
         String group = "new static " + NAME;
         Listener listener = new Listener();
-        var one = modern(group, new Listener(), "group.instance.id", "one");
         var other = modern(group, listener, "group.instance.id", "other");
+        until(List.of(other), have -> have.get(0).size() == 3);
+        var one = modern(group, new Listener(), "group.instance.id", "one");
         var had = until(List.of(one, other), Client::shared).get(0);
         expect(described(group).members().stream().map(it -> it.groupInstanceId().get()).collect(Collectors.toSet()), Set.of("one", "other"));
         int before = listener.assigned;
@@ -521,7 +522,7 @@ class Client {
         until(List.of(again, other), have -> have.get(0).equals(had));
         until(List.of(again, other), Client::shared);
         expect(listener.assigned, before);
-        expect(listener.revoked, Set.of());
+        expect(List.copyOf(listener.revoked), had);
         // Who is removed by name makes room.
         again.close();
         var options = new RemoveMembersFromConsumerGroupOptions(List.of(new MemberToRemove("one")));
