@@ -36,7 +36,7 @@ pub struct Violation {
     pub reason: String,
     /// The node that caused the violation, or that suffered from it. `None` if there is no single such node.
     pub node: Option<NodeId>,
-    /// Every node that the headline or a line names.
+    /// Every node that the headline or a line names. A group with late records stands for its members.
     pub named: NodeSet,
     /// The consumer group that is affected, if there is one.
     pub group: Option<GroupId>,

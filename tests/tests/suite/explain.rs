@@ -507,6 +507,28 @@ fn a_long_run_keeps_the_refusal_that_a_producer_is_stuck_with() {
     );
 }
 
+/// Another group reads each record at once, and the audit reads it at the end.
+#[test]
+fn a_late_record_is_explained_by_its_own_reader() {
+    let pause = json!([{ "id": "pause", "when": { "at": "10s" }, "do": { "pause": { "node": "late" } }, "for": "8s" }]);
+    let reader = json!({ "name": "late", "topic": "t", "group": "billing" });
+    let slow = json!({ "name": "late", "topic": "t", "group": "billing", "per_record": "3s" });
+    for (reader, faults, step) in [
+        (json!({ "consumer": reader }), &pause, "late read t-0"),
+        (json!({ "share_consumer": reader }), &pause, "late processed t-0"),
+        (json!({ "consumer": slow }), &json!([]), "late processed t-0"),
+    ] {
+        let file = json!({ "version": 1, "name": "late",
+            "topology": { "controllers": 1, "brokers": 3, "topics": [{ "name": "t", "replication": 3 }] },
+            "workload": [{ "producer": { "name": "p", "topic": "t", "rate": "1/s", "from": "11s", "records": 1 } },
+                { "consumer": { "name": "fast", "topic": "t", "group": "mail" } }, reader],
+            "faults": faults, "phases": { "chaos": "25s" }, "require": [{ "lag": { "max": "2s" } }] });
+        let scenario = trial::scenario::load(&file.to_string(), &[]).expect("is valid");
+        let (decision, _) = Case::of(&scenario, 1).expect("the run fails").decision().expect("there is one");
+        assert!(decision.contains(step), "{reader}: {decision}");
+    }
+}
+
 /// The response with the committed offset was right: there was none.
 #[test]
 fn a_consumer_that_waits_for_a_seek_names_its_setting() {

@@ -121,7 +121,12 @@ fn compare(
                 violation = violation.line(Label::Queued, format!("max {}: {part}", brief(waits.longest)));
             }
             // What is left has no event to show.
-            Some(if left.is_some() { violation } else { about(violation, run, examples.slowest) })
+            if left.is_some() {
+                return Some(violation);
+            }
+            let members =
+                run.ledger.readers().find(|it| it.name == *group).into_iter().flat_map(|it| it.nodes);
+            Some(about(violation.naming(members), run, examples.slowest))
         },
     )
 }

@@ -2,7 +2,7 @@
 
 use trial_model::{
     event::{Event, ReplicaRole},
-    units::{NodeId, Offset, TopicPartition},
+    units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 use trial_sim::{
     check::{Finding, Violation},
@@ -37,10 +37,15 @@ pub(in crate::explain) fn longest(
     }
     let (partition, offset) = (violation.partition?, violation.offset?);
     let life = match violation.finding {
-        Finding::AcknowledgementsTooLate => life(record, partition, offset, false),
-        Finding::GroupLags => life(record, partition, offset, true),
+        Finding::AcknowledgementsTooLate => life(record, partition, offset, None),
+        Finding::GroupLags => life(record, partition, offset, Some(&violation.named)),
         _ => return None,
     };
+    // No event shows when a program has read a record. The other steps need not be the long one.
+    if violation.finding == Finding::GroupLags && !life.iter().any(|it| [READ, PROCESSED].contains(&it.what))
+    {
+        return None;
+    }
     let took = |pair: &[Reached<'_>]| {
         let [from, to] = [&pair[0], &pair[1]].map(|it| record.entries[it.nth].at);
         to.0.saturating_sub(from.0)
@@ -108,19 +113,25 @@ fn refused(record: &CausalTrace, names: &RunNames, violation: &Violation) -> Opt
 
 /// The wait of a record with this life. `None` if it is not known when the record was sent.
 fn wait_of(record: &CausalTrace, partition: TopicPartition, life: &[Reached<'_>]) -> Option<RecordWait> {
-    let (sent, last) = (life.first().filter(|it| it.what == SENT)?, life.last()?);
+    let sent = life.first().filter(|it| it.what == SENT)?;
     let at = |it: &Reached<'_>| record.entries[it.nth].at;
-    let reading = (last.what == READ).then(|| ([last.node].into_iter().collect(), at(last)));
+    let reading = life.iter().find(|it| it.what == READ).map(|it| ([it.node].into_iter().collect(), at(it)));
     // A consumer can have the record once all replicas in sync have it.
-    let acknowledged = life.iter().rfind(|it| it.what != READ)?;
+    let acknowledged = life.iter().rfind(|it| ![READ, PROCESSED].contains(&it.what))?;
     Some(RecordWait { partition, producer: sent.node, sending: at(sent)..at(acknowledged), reading })
 }
 
 const SENT: &str = "sent";
 const READ: &str = "read";
+const PROCESSED: &str = "processed";
 
-/// What happened to a record, from `send` until its producer or a consumer had it.
-fn life(record: &CausalTrace, id: TopicPartition, offset: Offset, read: bool) -> Vec<Reached<'static>> {
+/// What happened to a record, from `send` until one of `readers` had processed it. Without them: until its acknowledgement.
+fn life(
+    record: &CausalTrace,
+    id: TopicPartition,
+    offset: Offset,
+    readers: Option<&NodeSet>,
+) -> Vec<Reached<'static>> {
     let events = || {
         let all = record.entries.iter().enumerate();
         let stated = all.filter_map(|(nth, entry)| entry.event().map(|(node, event)| (nth, node, event)));
@@ -148,20 +159,24 @@ fn life(record: &CausalTrace, id: TopicPartition, offset: Offset, read: bool) ->
         }
         _ => None,
     });
-    let delivered = events().find_map(|(nth, node, event)| match event {
+    let of_readers = || events().filter(|(_, node, _)| readers.is_some_and(|it| it.contains(*node)));
+    let delivered = of_readers().find_map(|(nth, node, event)| match event {
         Event::Delivered { offset: at, .. } if *at == offset => Some((nth, node)),
         _ => None,
     });
-    let last = if read {
-        (delivered, READ, "it was read")
-    } else {
-        (acked.map(|(nth, node, _)| (nth, node)), "got the acknowledgement of", "it was acknowledged")
-    };
+    let processed = of_readers().find_map(|(nth, node, event)| match event {
+        Event::Processed { from, to, .. } => (*from..*to).contains(&offset).then_some((nth, node)),
+        Event::ShareProcessed { offset: at, has_failed: false, .. } if *at == offset => Some((nth, node)),
+        _ => None,
+    });
+    let acked = acked.filter(|_| readers.is_none()).map(|(nth, node, _)| (nth, node));
     let all = [
         (sent, SENT, "it was sent"),
         (appended, "appended", "its leader had it"),
         (committed, "had on all replicas in sync", "all replicas in sync had it"),
-        last,
+        (acked, "got the acknowledgement of", "it was acknowledged"),
+        (delivered, READ, "it was read"),
+        (processed, PROCESSED, "it was processed"),
     ];
     let mut life: Vec<Reached<'static>> = all
         .into_iter()
