@@ -64,6 +64,12 @@ def test_lag_fails_for_a_hung_consumer(trial):
     result.expect("FAIL", "FAIL lag", "had fetched the record, and did not commit it")
 
 
+@pytest.mark.parametrize(("node", "verdict"), [("app", "FAIL"), ("controller-1", "PASS")])
+def test_lag_counts_a_first_start_if_a_fault_delays_it(trial: Callable[..., Result], node: str, verdict: str) -> None:
+    faults = fault("15s", at="3s", cut={"sides": [[node], ["all:brokers" if node == "app" else "app"]]})
+    trial(BOOKS, faults=faults, require=[{"lag": {"max": "10s"}}]).expect(verdict)
+
+
 def test_a_dead_consumer_does_not_process_its_records(trial: Callable[..., Result]) -> None:
     result = trial("services.py quits", require=[{"lag": {"max": "10s"}}])
     result.expect("FAIL", "to be redelivered", "no member of ledger ran", without=["to be processed", "had fetched"])

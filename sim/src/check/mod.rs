@@ -184,8 +184,8 @@ pub use crate::judge::{
     outside::{Callers, Exchange, Outside, ShownLog},
     scene::{Answer, Check, CheckInfo, Hears, Inside, Inspect, Kind, Rest, Scene, Unsettled},
     setup::{
-        ClientInfo, ClientKind, JudgeSetup, MemberInfo, Patience, RackInfo, TopicRules, TransactionInfo,
-        WorkPlan, WorkResult,
+        ClientInfo, ClientKind, FirstStart, JudgeSetup, MemberInfo, Patience, RackInfo, TopicRules,
+        TransactionInfo, WorkPlan, WorkResult,
     },
 };
 use crate::{

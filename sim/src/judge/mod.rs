@@ -69,5 +69,5 @@ pub use self::{
     found::{Found, Name, Violation},
     inspector::Inspector,
     judging::{Judge, Recovery},
-    setup::{ClientInfo, ClientKind, JudgeSetup, MemberInfo, Patience, TopicRules, WorkPlan},
+    setup::{ClientInfo, ClientKind, FirstStart, JudgeSetup, MemberInfo, Patience, TopicRules, WorkPlan},
 };

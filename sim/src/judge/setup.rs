@@ -266,6 +266,19 @@ pub struct Patience {
     pub handover: Option<Duration>,
     /// `offsets.retention.minutes`; zero if clocks drift.
     pub offsets_retention: Duration,
+    /// How long a new consumer group takes until it reads.
+    pub first_start: FirstStart,
+}
+
+/// The parts of a group's first start without faults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FirstStart {
+    /// `group.initial.rebalance.delay.ms`, of classic groups.
+    pub rebalance_delay: Duration,
+    /// The heartbeat interval of other groups. The assignment may come with the second heartbeat.
+    pub heartbeat: Duration,
+    /// Time to connect, to create the offsets topic, and to find the coordinator and the offsets.
+    pub lookups: Duration,
 }
 
 impl Default for Patience {
@@ -282,6 +295,7 @@ impl Default for Patience {
             progress: Duration::from_secs(10),
             handover: Some(Duration::from_secs(3)),
             offsets_retention: Duration::from_secs(7 * 86_400),
+            first_start: FirstStart::default(),
         }
     }
 }

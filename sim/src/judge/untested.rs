@@ -57,7 +57,8 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
     let own = all.iter().find_map(|it| {
         (it.only_crashed())
             .or_else(|| {
-                (it.any(|it| it.dials_kafka) && !it.any(|it| it.has_response)).then(|| it.unconnected())
+                (it.any(|it| it.first_dial.is_some()) && !it.any(|it| it.has_response))
+                    .then(|| it.unconnected())
             })
             .or_else(|| it.without_coordinator())
             .or_else(|| it.got_nothing(&topics, unread))
@@ -69,7 +70,7 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
         |it: &Traffic| it.administers && it.exited_at().is_some() && it.coordinators.is_empty();
     // A job that only prepares the stack says nothing about the services.
     let is_batch = !scenario.workload.iter().any(|it| it.is_load())
-        && !all.iter().any(|it| it.has_address() || it.any(|it| it.dials_kafka));
+        && !all.iter().any(|it| it.has_address() || it.any(|it| it.first_dial.is_some()));
     if own.is_some()
         || (input.is_some() && all.iter().all(|it| it.any(is_admin_job)))
         || all.iter().any(Application::has_worked)
@@ -90,7 +91,7 @@ pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<Strin
         let addressed = all.iter().filter(|it| it.has_address()).min_by_key(|it| it.any(|it| it.has_peer));
         let is_about_kafka = wants_records
             || has(&[ClientKind::Producer])
-            || scene.history.wire.nodes.get(&VERIFY).is_some_and(|it| it.dials_kafka)
+            || scene.history.wire.nodes.get(&VERIFY).is_some_and(|it| it.first_dial.is_some())
             || (!is_checked && addressed.is_some());
         return addressed.or(all.last()).filter(|_| is_about_kafka).map(Application::unconnected);
     };

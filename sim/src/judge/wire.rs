@@ -101,7 +101,8 @@ pub(crate) struct ProcessLife {
 /// All that one instance of a program has done.
 #[derive(Debug, Default)]
 pub(crate) struct Traffic {
-    pub(crate) dials_kafka: bool,
+    /// The time of its first [`WireFact::DialsKafka`].
+    pub(crate) first_dial: Option<Instant>,
     pub(crate) has_response: bool,
     pub(crate) has_peer: bool,
     pub(crate) administers: bool,
@@ -189,7 +190,7 @@ impl Wire {
         let traffic = self.nodes.entry(node).or_default();
         match fact {
             WireFact::Batch(_) => {}
-            WireFact::DialsKafka => traffic.dials_kafka = true,
+            WireFact::DialsKafka => traffic.first_dial = traffic.first_dial.or(Some(at)),
             WireFact::Dials(_, None) if traffic.dials.is_empty() => {}
             WireFact::Dials(broker, former) => traffic.dials.push((at, broker, former)),
             WireFact::CannotConnect(broker) => traffic.failed_connections.push((at, broker)),

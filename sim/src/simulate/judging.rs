@@ -21,7 +21,9 @@ use super::{
     AllNodes, broker_config, calm, controller_config, processor_config, producer_config, two_clusters, work,
 };
 use crate::{
-    check::{ClientInfo, ClientKind, JudgeSetup, Patience, RackInfo, TopicRules, TransactionInfo},
+    check::{
+        ClientInfo, ClientKind, FirstStart, JudgeSetup, Patience, RackInfo, TopicRules, TransactionInfo,
+    },
     scenario::{
         Scenario,
         file::{self, Action, Actor, ClusterChange, Disturbed, Fault, Length, Part, apply},
@@ -459,6 +461,13 @@ fn patience(scenario: &Scenario, broker: &BrokerConfig, controller: &ControllerC
         clocks: clock_shifts(scenario),
         handover: calm::handover(scenario, answers),
         offsets_retention: offsets_retention(scenario),
+        first_start: FirstStart {
+            rebalance_delay: delay,
+            heartbeat: broker
+                .group_consumer_heartbeat_interval_ms
+                .max(broker.group_share_heartbeat_interval_ms),
+            lookups: Duration::from_secs(1) + answers,
+        },
         ..defaults
     }
 }

@@ -161,3 +161,50 @@ fn a_repro_that_does_not_name_its_start_began_under_load() {
     repro.phases.start = ClusterStart::Running;
     assert_eq!(scenario::load(&trial::shrink::written(&repro), &[]).ok(), Some(repro));
 }
+
+/// A run for each kind of reader, with one fault.
+fn readers_with(fault: Value) -> impl Iterator<Item = (Value, Run)> {
+    let readers = [
+        json!({ "consumer": { "name": "ledger", "topic": "payments" } }),
+        json!({ "consumer": { "name": "ledger", "topic": "payments", "group": "ledger" } }),
+        json!({ "consumer": { "name": "ledger", "topic": "payments", "group": "ledger", "count": 2 } }),
+        json!({ "consumer": { "name": "ledger", "topic": "payments", "group": "ledger", "config": { "group.protocol": "consumer" } } }),
+        json!({ "share_consumer": { "name": "ledger", "topic": "payments", "group": "ledger" } }),
+    ];
+    readers.into_iter().map(move |reader| {
+        let file = json!({ "version": 1, "name": "first-start",
+            "topology": { "controllers": 1, "brokers": 3, "topics": [{ "name": "payments", "replication": 3 }],
+                "broker_config": { "offsets.topic.num.partitions": 1, "group.share.auto.offset.reset": "earliest" } },
+            "workload": [{ "producer": { "name": "checkout", "topic": "payments", "rate": "20/s" } }, reader],
+            "faults": [fault], "phases": { "chaos": "25s" }, "require": [{ "lag": { "max": "2s" } }] });
+        (reader, simulate(&load(&file), 1, Options { timeline: true, ..Options::default() }))
+    })
+}
+
+#[test]
+fn a_fault_that_delays_the_first_start_of_a_reader_is_latency() {
+    let cut = json!({ "cut": { "sides": [["app:ledger"], ["rest"]] } });
+    for (reader, run) in readers_with(json!({ "id": "cut", "when": { "at": "0s" }, "do": cut, "for": "15s" }))
+    {
+        let broken: Vec<&str> = run.violations.iter().map(|it| it.check).collect();
+        assert_eq!(broken, ["lag"], "{reader}");
+        let longest = run.clients.groups[0].waits.expect("it has processed records").longest;
+        assert!(longest > 12_000_000_000, "{reader}: {longest}");
+        // A share group has no timeline of its waits.
+        if reader["consumer"].is_object() {
+            let waits = format!("{:?}", run.timeline.waits);
+            assert!(waits.contains("(fault `cut`)"), "{reader}: {waits}");
+        }
+    }
+}
+
+#[test]
+fn a_fault_that_does_not_delay_the_first_start_is_no_latency() {
+    let slow = json!({ "slow_link": { "from": "broker-1", "to": "broker-2", "by": "5ms" } });
+    for (reader, run) in
+        readers_with(json!({ "id": "slow", "when": { "at": "0s" }, "do": slow, "for": "15s" }))
+    {
+        assert!(run.kept(), "{reader}: {:?}", run.violations);
+        assert!(run.clients.groups[0].processed > 400, "{reader}");
+    }
+}

@@ -140,6 +140,8 @@ pub(crate) struct Reading {
     /// The reading processes, by the number of the client.
     members: Vec<Option<Member>>,
     forwarded: Vec<Forwarded>,
+    /// When each client first started.
+    pub(super) started: Lookup<NodeId, Instant>,
 }
 
 impl Reading {
@@ -167,6 +169,11 @@ impl Reading {
             reading.members[nth] = Some(Member { reader, given: Vec::new() });
         }
         reading
+    }
+
+    /// A process of a client has started.
+    pub(crate) fn starts(&mut self, now: Instant, node: NodeId) {
+        self.started.entry(node).or_insert(now);
     }
 
     /// Takes an event of a client, after the history.

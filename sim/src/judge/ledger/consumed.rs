@@ -121,11 +121,12 @@ impl Ledger<'_> {
     /// The entries of all records in the partitions that a reader reads, and of all that it has processed.
     pub(crate) fn consumed(&self, reader: &Reader) -> impl Iterator<Item = ConsumedRecord> {
         let records = self.scene.history.records.iter().zip(&reader.handled).zip(0..);
+        let counts_from = self.latency_counts_from(reader);
         records.filter_map(move |((sent, &handling), record)| {
             let state = self.state_of(reader, record as usize, sent)?;
             let latency = match state {
                 ConsumedState::Processed | ConsumedState::Uncommitted => {
-                    Some((sent.at.max(reader.since.unwrap_or_default()).min(handling.at), handling.at))
+                    Some((sent.at.max(counts_from).min(handling.at), handling.at))
                 }
                 ConsumedState::Pending => Some((sent.at, self.scene.at)),
                 _ => None,

@@ -3,10 +3,12 @@
 //!
 //! - `produced`: the state of a record for its producer.
 //! - `consumed`: the state of a record for a reader. One rule serves all kinds of readers.
+//! - `first_start`: when a reader's first start counts as latency.
 //! - `built_in`, `programs`, `shares`: how far each kind of reader has come.
 
 mod produced;
 mod consumed;
+mod first_start;
 mod built_in;
 mod programs;
 mod shares;
@@ -34,11 +36,20 @@ pub(crate) struct Ledger<'a> {
     /// Further offsets at which retries have stored records. Only known in runs with programs.
     copies: Vec<(u32, Offset)>,
     reading: &'a Reading,
+    /// When the cluster first ran. No latency counts from an earlier time.
+    up: Instant,
+    /// When faults disturbed the cluster, in order.
+    disturbances: Vec<(Instant, Instant)>,
 }
 
 impl<'a> Ledger<'a> {
-    /// Latencies count from `up` at the earliest: the time at which the cluster first ran.
-    pub(crate) fn of(scene: Scene<'a>, sending: &Sending, reading: &'a Reading, up: Instant) -> Ledger<'a> {
+    pub(crate) fn of(
+        scene: Scene<'a>,
+        sending: &Sending,
+        reading: &'a Reading,
+        up: Instant,
+        disturbances: Vec<(Instant, Instant)>,
+    ) -> Ledger<'a> {
         let mut ledger = Ledger {
             scene,
             produced: Vec::new(),
@@ -47,6 +58,8 @@ impl<'a> Ledger<'a> {
             sighted: Vec::new(),
             copies: Vec::new(),
             reading,
+            up,
+            disturbances,
         };
         ledger.enter_produced(sending, up);
         ledger

@@ -168,6 +168,11 @@ impl Accounts {
         if let WorldEvent::NodeStarted { node: MIRROR } = event {
             self.copies.began = at;
         }
+        if let WorldEvent::NodeStarted { node } = event
+            && node.role() == NodeRole::Client
+        {
+            self.reading.starts(at, *node);
+        }
         if let WorldEvent::NodeStopped { node, .. } = event
             && node.role() == NodeRole::Client
         {
@@ -194,7 +199,8 @@ impl Accounts {
 
     /// The states of all records so far.
     pub(super) fn ledger<'a>(&'a self, scene: Scene<'a>) -> Ledger<'a> {
-        Ledger::of(scene, &self.sending, &self.reading, self.disturbances.up())
+        let (up, disturbances) = (self.disturbances.up(), self.disturbances.until(scene.at));
+        Ledger::of(scene, &self.sending, &self.reading, up, disturbances)
     }
 
     /// The totals so far, with examples for each group.

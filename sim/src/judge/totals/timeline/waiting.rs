@@ -433,7 +433,11 @@ impl Past<'_> {
         let group = self.chronicle.groups.get(id);
         let coordinators = group.map_or(&[][..], |it| it.coordinator.until(at));
         let (Some(group), Some((_, coordinator))) = (group, coordinators.last()) else {
-            return Waiting::new(Hindrance::Rebalance, format!("no consumer read: {id} had not begun"));
+            return Waiting::new(Hindrance::Rebalance, format!("no consumer read: {id} had not begun")).of(
+                nodes.iter().copied(),
+                None,
+                at,
+            );
         };
         // Each former coordinator, if it was replaced from `since` on.
         let with_former = |mut waiting: Waiting, since: Instant| {
