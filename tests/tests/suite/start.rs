@@ -162,8 +162,8 @@ fn a_repro_that_does_not_name_its_start_began_under_load() {
     assert_eq!(scenario::load(&trial::shrink::written(&repro), &[]).ok(), Some(repro));
 }
 
-/// A run for each kind of reader, with one fault.
-fn readers_with(fault: Value) -> impl Iterator<Item = (Value, Run)> {
+/// A run for each kind of reader.
+fn readers_with(faults: Value) -> impl Iterator<Item = (Value, Run)> {
     let readers = [
         json!({ "consumer": { "name": "ledger", "topic": "payments" } }),
         json!({ "consumer": { "name": "ledger", "topic": "payments", "group": "ledger" } }),
@@ -176,7 +176,7 @@ fn readers_with(fault: Value) -> impl Iterator<Item = (Value, Run)> {
             "topology": { "controllers": 1, "brokers": 3, "topics": [{ "name": "payments", "replication": 3 }],
                 "broker_config": { "offsets.topic.num.partitions": 1, "group.share.auto.offset.reset": "earliest" } },
             "workload": [{ "producer": { "name": "checkout", "topic": "payments", "rate": "20/s" } }, reader],
-            "faults": [fault], "phases": { "chaos": "25s" }, "require": [{ "lag": { "max": "2s" } }] });
+            "faults": faults, "phases": { "chaos": "25s" }, "require": [{ "lag": { "max": "2s" } }] });
         (reader, simulate(&load(&file), 1, Options { timeline: true, ..Options::default() }))
     })
 }
@@ -184,7 +184,8 @@ fn readers_with(fault: Value) -> impl Iterator<Item = (Value, Run)> {
 #[test]
 fn a_fault_that_delays_the_first_start_of_a_reader_is_latency() {
     let cut = json!({ "cut": { "sides": [["app:ledger"], ["rest"]] } });
-    for (reader, run) in readers_with(json!({ "id": "cut", "when": { "at": "0s" }, "do": cut, "for": "15s" }))
+    for (reader, run) in
+        readers_with(json!([{ "id": "cut", "when": { "at": "0s" }, "do": cut, "for": "15s" }]))
     {
         let broken: Vec<&str> = run.violations.iter().map(|it| it.check).collect();
         assert_eq!(broken, ["lag"], "{reader}");
@@ -202,9 +203,21 @@ fn a_fault_that_delays_the_first_start_of_a_reader_is_latency() {
 fn a_fault_that_does_not_delay_the_first_start_is_no_latency() {
     let slow = json!({ "slow_link": { "from": "broker-1", "to": "broker-2", "by": "5ms" } });
     for (reader, run) in
-        readers_with(json!({ "id": "slow", "when": { "at": "0s" }, "do": slow, "for": "15s" }))
+        readers_with(json!([{ "id": "slow", "when": { "at": "0s" }, "do": slow, "for": "15s" }]))
     {
         assert!(run.kept(), "{reader}: {:?}", run.violations);
         assert!(run.clients.groups[0].processed > 400, "{reader}");
+    }
+}
+
+#[test]
+fn a_short_crash_is_not_why_a_group_that_is_cut_off_does_not_begin() {
+    let faults = json!([
+        { "id": "cut", "when": { "at": "0s" }, "do": { "cut": { "sides": [["app:ledger"], ["rest"]] } }, "for": "15s" },
+        { "id": "crash", "when": { "at": "2s" }, "do": { "crash": { "node": "app:ledger" } }, "for": "1s" }]);
+    for (reader, run) in readers_with(faults).filter(|it| it.0["consumer"]["group"].is_string()) {
+        let wait = run.timeline.waits.iter().find(|it| it.is_reader).expect("it has waited");
+        let causes = wait.holds[0].causes.join("; ");
+        assert!(causes.contains("`cut`") && !causes.contains("`crash`"), "{reader}: {causes}");
     }
 }

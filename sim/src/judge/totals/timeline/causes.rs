@@ -182,6 +182,11 @@ impl Past<'_> {
         };
         let (when, how) =
             self.chronicle.stop(it.node, if is_down { Instant::ZERO } else { it.since }, until)?;
+        // A client that crashes has handed nothing over, so that is not why the wait began.
+        let is_client = it.node.role() == trial_model::units::NodeRole::Client;
+        if is_client && !is_down && when > at && !matches!(how, Stop::Halted(_)) {
+            return None;
+        }
         let (name, time) = (format!("{}{}", it.role, self.name(it.node)), moment(when.0));
         let Some(fault) = self.stopper(it.node, when, how) else {
             if self.kill_reason(it.node, when).is_some() {

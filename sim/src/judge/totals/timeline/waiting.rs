@@ -430,6 +430,10 @@ impl Past<'_> {
 
     /// No member owns the partition.
     fn unowned(&self, id: &GroupId, nodes: &[NodeId], at: Instant) -> Waiting {
+        if nodes.iter().all(|it| self.absence(*it, at).is_some()) {
+            return Waiting::new(Hindrance::Application, format!("no consumer read: no member of {id} ran"))
+                .of(nodes.iter().copied(), None, at);
+        }
         let group = self.chronicle.groups.get(id);
         let coordinators = group.map_or(&[][..], |it| it.coordinator.until(at));
         let (Some(group), Some((_, coordinator))) = (group, coordinators.last()) else {
@@ -451,10 +455,6 @@ impl Past<'_> {
             }));
             waiting
         };
-        if nodes.iter().all(|it| self.absence(*it, at).is_some()) {
-            return Waiting::new(Hindrance::Application, format!("no consumer read: no member of {id} ran"))
-                .of(nodes.iter().copied(), None, at);
-        }
         if let Some(absence) = self.absence(*coordinator, at) {
             let what = format!("no consumer read: the coordinator {} {absence}", self.name(*coordinator));
             return Waiting::new(Hindrance::Rebalance, what).of([*coordinator], None, at);
