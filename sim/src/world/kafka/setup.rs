@@ -5,12 +5,15 @@ use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 use trial_kafka::{FirstRecord, Installation, ServerSettings, Witness};
 use trial_model::{
     config::{MetadataVersion, Release, SecurityConfig},
+    offsets_topic::OFFSETS_TOPIC,
     protocol::{
         Request,
         api::alter_client_quotas::AlterClientQuotasRequest,
         features::{ELIGIBLE_LEADERS, TRANSACTION_VERSION},
         quotas::{EntityName, QuotaEntity, QuotaKind, Requester},
+        share::SHARE_STATE_TOPIC,
     },
+    transaction::TRANSACTIONS_TOPIC,
     units::{NodeId, NodeRole},
 };
 use trial_programs::{Host, Stage};
@@ -30,6 +33,13 @@ use crate::{
     simulate::{AllNodes, broker_config, controller_config},
     world::programs::address_of,
 };
+
+/// The topics of coordinators, each with the setting for its number of partitions.
+const COORDINATOR_TOPICS: [(&str, &str); 3] = [
+    (OFFSETS_TOPIC, "offsets.topic.num.partitions"),
+    (TRANSACTIONS_TOPIC, "transaction.state.log.num.partitions"),
+    (SHARE_STATE_TOPIC, "share.coordinator.state.topic.num.partitions"),
+];
 
 /// Every Kafka that a node of the scenario runs at some time.
 pub fn installations(
@@ -57,6 +67,11 @@ fn settings(topology: &Topology, node: NodeId) -> ServerSettings {
             .0
             .and_then(|it| keys.insert("min.insync.replicas".into(), it.to_string())),
     };
+    // A broker that starts before such a topic exists goes by the setting, and would find no coordinator.
+    for (name, key) in COORDINATOR_TOPICS.into_iter().filter(|_| is_broker) {
+        let topic = topology.topics.iter().find(|it| it.name == name);
+        keys.extend(topic.map(|it| (key.into(), it.partition_count().to_string())));
+    }
     // What a scenario does not name stays the default of the version that runs.
     let names =
         |key: &str| topology.broker_config.contains_key(key) || topology.controller_config.contains_key(key);
