@@ -28,10 +28,10 @@ impl Partition {
         self.replica(node).is_some_and(Replica::may_lead_damaged)
     }
 
-    /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged, or its own log.
+    /// Whether the replica on `node` cannot catch up, because its next fetch has a damaged batch, or its own log.
     fn waits_at_damage(&self, node: NodeId) -> bool {
         self.has_stale_index(node)
-            || !self.damaged.is_empty() && self.replica(node).is_some_and(|it| self.stops_readers(it.end))
+            || !self.damaged.is_empty() && self.replica(node).is_some_and(|it| self.stops_followers(it.end))
     }
 
     /// Whether the ISR stays below `min.insync.replicas`, because the other replicas cannot get past damage.
@@ -60,7 +60,7 @@ impl Scene<'_> {
         self.grants(&EXCUSE, partition.is_stranded_by_damage())
     }
 
-    /// Whether the replica on `node` cannot catch up, because the next batch of its leader is damaged.
+    /// Whether the replica on `node` cannot catch up, because its next fetch has a damaged batch.
     pub(crate) fn waits_at_damage(&self, partition: &Partition, node: NodeId) -> bool {
         self.grants(&EXCUSE, partition.waits_at_damage(node))
     }
@@ -150,6 +150,24 @@ mod tests {
             let done = Some(DamageDone { damage: Damage::FileMissing, records });
             bench.world(WorldEvent::DiskDamaged { node: b(1), hit, done }).say(C1, listed(2, true));
             assert_eq!(bench.fired(), fired, "@{missing} is missing, isolated {isolated}");
+        }
+    }
+
+    /// Both followers have only the record @0. The leader's batch @3 is damaged.
+    #[test]
+    fn a_follower_may_wait_anywhere_in_the_damaged_segment() {
+        for (base, unsettled) in [(0, 0), (1, 0), (2, 1)] {
+            let mut bench = Bench::of("writes_complete").begun();
+            bench.replicated(0, 1, 7, &[2, 3]);
+            for nth in 1..4 {
+                bench.replicated(nth, 1, 7 + nth as u32, &[]);
+            }
+            let hit = Some((FileName::of_log(P, FileKind::Segment(Offset(base))), 9));
+            let done =
+                Some(DamageDone { damage: Damage::ByteFlipped, records: Some((Offset(3), Offset(4))) });
+            bench.elect(1, 2, &[1]).world(WorldEvent::DiskDamaged { node: b(1), hit, done });
+            bench.phase(Phase::Settle).send(P1, 0).wait(10);
+            assert_eq!(bench.unsettled().len(), unsettled, "the segment begins at {base}");
         }
     }
 

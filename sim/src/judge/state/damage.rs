@@ -19,6 +19,8 @@ pub struct DamagedRecords {
     pub from: Offset,
     /// One past the last offset.
     pub to: Offset,
+    /// The base offset of the segment with the damaged batch. `from` for records that are missing.
+    pub segment: Offset,
     /// When the records were lost.
     pub since: Instant,
     /// Whether a damaged batch is still in the file. Readers get an error there and do not come past it. They skip
@@ -31,7 +33,7 @@ pub struct DamagedRecords {
 impl DamagedRecords {
     /// Records that are missing from the replica on `node`.
     fn missing(node: NodeId, from: Offset, to: Offset, since: Instant) -> DamagedRecords {
-        DamagedRecords { node, from, to, since, stops_readers: false, replaced: None }
+        DamagedRecords { node, from, to, segment: from, since, stops_readers: false, replaced: None }
     }
 
     /// Whether the replica on `node` still lacks them.
@@ -86,6 +88,7 @@ impl Partition {
                 node,
                 from,
                 to,
+                segment: if let FileKind::Segment(base) = file { base } else { from },
                 since,
                 stops_readers: changes_a_byte,
                 replaced: None,
@@ -231,6 +234,19 @@ impl Partition {
     pub fn stops_readers(&self, next: Offset) -> bool {
         let leader = self.truth.as_ref().and_then(|state| state.leader);
         leader.is_some_and(|leader| self.stops_readers_on(leader, next))
+    }
+
+    /// The same for a follower. Kafka rejects a whole response with a damaged batch, so it may wait anywhere in that segment.
+    pub(in crate::judge) fn stops_followers(&self, next: Offset) -> bool {
+        let Some(leader) = self.truth.as_ref().and_then(|state| self.replica(state.leader?)) else {
+            return false;
+        };
+        let is_in_fetch = |it: &DamagedRecords| (it.segment..it.to).contains(&next.max(leader.start));
+        self.stops_readers(next)
+            || self
+                .damaged
+                .iter()
+                .any(|it| it.stops_readers && it.are_lacked_by(leader.node) && is_in_fetch(it))
     }
 
     /// The same for a consumer, which may read from a follower.
