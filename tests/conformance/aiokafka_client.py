@@ -10,7 +10,7 @@ from aiokafka.errors import KafkaError, MessageSizeTooLargeError, for_code
 from aiokafka.protocol.commit import OffsetFetchRequest
 
 import aiokafka_transactions
-from trying import BOOTSTRAP, CREATES, SECURITY, Commits, expect, kill, topic, tries
+from trying import BOOTSTRAP, CREATES, PAST, SECURITY, Commits, expect, kill, topic, tries
 
 NAME = topic("aiokafka")
 CLUSTER = {"bootstrap_servers": BOOTSTRAP, **SECURITY}
@@ -89,10 +89,10 @@ def codec(which):
 
 async def trimmings():
     headers = (("twice", b"1"), ("twice", b"2"))
-    await sent([b"value"], key=b"key", headers=headers, timestamp=1_600_000_000_000, partition=2)
+    await sent([b"value"], key=b"key", headers=headers, timestamp=PAST, partition=2)
     message = (await read(1, 0, 2))[0]
     expect((message.key, message.value, tuple(message.headers)), (b"key", b"value", headers))
-    expect(message.timestamp, 1_600_000_000_000)
+    expect(message.timestamp, PAST)
 
 
 async def idempotent():
@@ -112,9 +112,9 @@ async def from_offset():
 
 
 async def from_time():
-    await sent([b"later"], timestamp=1_700_000_000_000, partition=2, acks="all")
+    await sent([b"later"], timestamp=PAST + 2000, partition=2, acks="all")
     where = TopicPartition(NAME, 2)
-    found = await with_consumer(2, lambda it: it.offsets_for_times({where: 1_650_000_000_000}))
+    found = await with_consumer(2, lambda it: it.offsets_for_times({where: PAST + 1000}))
     expect(found[where].offset, 1)
 
 

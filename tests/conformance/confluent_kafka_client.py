@@ -14,7 +14,7 @@ import asking
 import confluent_kafka_racks
 import confluent_kafka_shares
 import confluent_kafka_transactions
-from trying import CLUSTER, CREATES, Commits, expect, kill, topic, tries
+from trying import CLUSTER, CREATES, PAST, Commits, expect, kill, topic, tries
 
 NAME = topic("confluent-kafka")
 TIMEOUT = 30
@@ -84,10 +84,10 @@ def codec(which):
 
 def trimmings():
     headers = [("twice", b"1"), ("twice", b"2"), ("null", None)]
-    sent([b"value"], key=b"key", headers=headers, timestamp=1_600_000_000_000, partition=2)
+    sent([b"value"], key=b"key", headers=headers, timestamp=PAST, partition=2)
     message = read(1, 0, 2)[0]
     expect((message.key(), message.value(), message.headers()), (b"key", b"value", headers))
-    expect(message.timestamp()[1], 1_600_000_000_000)
+    expect(message.timestamp()[1], PAST)
 
 
 def idempotent():
@@ -103,9 +103,9 @@ def from_offset():
 
 
 def from_time():
-    sent([b"later"], timestamp=1_700_000_000_000, partition=2)
+    sent([b"later"], timestamp=PAST + 2000, partition=2)
     consumer = Consumer({**CLUSTER, "group.id": NAME})
-    found = consumer.offsets_for_times([TopicPartition(NAME, 2, 1_650_000_000_000)], TIMEOUT)
+    found = consumer.offsets_for_times([TopicPartition(NAME, 2, PAST + 1000)], TIMEOUT)
     expect(found[0].offset, 1)
 
 

@@ -11,7 +11,7 @@ from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssi
 from kafka.errors import FencedInstanceIdError, KafkaError, MessageSizeTooLargeError
 
 import kafka_python_transactions
-from trying import BOOTSTRAP, CREATES, SECURITY, Commits, expect, kill, topic, tries
+from trying import BOOTSTRAP, CREATES, PAST, SECURITY, Commits, expect, kill, topic, tries
 
 NAME = topic("kafka-python")
 CLUSTER = {"bootstrap_servers": BOOTSTRAP.split(","), **SECURITY}
@@ -74,10 +74,10 @@ def codec(which):
 
 def trimmings():
     headers = [("twice", b"1"), ("twice", b"2")]
-    sent([b"value"], key=b"key", headers=headers, timestamp=1_600_000_000_000, partition=2)
+    sent([b"value"], key=b"key", headers=headers, timestamp=PAST, partition=2)
     message = read(1, 0, 2)[0]
     expect((message.key, message.value, list(message.headers)), (b"key", b"value", headers))
-    expect(message.timestamp, 1_600_000_000_000)
+    expect(message.timestamp, PAST)
 
 
 def idempotent():
@@ -95,9 +95,9 @@ def from_offset():
 
 
 def from_time():
-    sent([b"later"], timestamp=1_700_000_000_000, partition=2)
+    sent([b"later"], timestamp=PAST + 2000, partition=2)
     where = TopicPartition(NAME, 2)
-    expect(consumer(2).offsets_for_times({where: 1_650_000_000_000})[where].offset, 1)
+    expect(consumer(2).offsets_for_times({where: PAST + 1000})[where].offset, 1)
 
 
 def large():

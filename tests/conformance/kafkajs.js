@@ -15,6 +15,8 @@ const secured = (...login) => {
 }
 const kafka = new Kafka({ ...secured(), clientId: 'conformance', brokers, logLevel: logLevel.NOTHING, retry: { retries: 3 } })
 const topic = `kafkajs-${process.pid}-${Date.now()}`
+// An hour ago, in milliseconds. Retention would delete much older records.
+const past = Date.now() - 3_600_000
 const admin = kafka.admin()
 
 const tries = async (feature, what) => {
@@ -122,7 +124,7 @@ const main = async () => {
   for (const codec of ['snappy', 'lz4', 'zstd']) console.log(`${codec}|-`)
   await tries('keys, headers, timestamps', async () => {
     const headers = { one: 'a', two: ['b', 'c'] }
-    await send([{ partition: 2, key: 'key', value: 'value', headers, timestamp: '1600000000000' }])
+    await send([{ partition: 2, key: 'key', value: 'value', headers, timestamp: `${past}` }])
   })
   await tries('idempotent producer', () => send(many('idempotent'), { idempotent: true }))
   // The offsets that a consumer sees of a partition, from where it is told to begin if it is.
@@ -143,8 +145,8 @@ const main = async () => {
   })
   await tries('from an offset', async () => expect((await offsets('offset', 1, 77))[0], 77))
   await tries('from a time', async () => {
-    await send([{ partition: 2, value: 'later', timestamp: '1700000000000' }])
-    const offsets = await admin.fetchTopicOffsetsByTimestamp(topic, 1650000000000)
+    await send([{ partition: 2, value: 'later', timestamp: `${past + 2000}` }])
+    const offsets = await admin.fetchTopicOffsetsByTimestamp(topic, past + 1000)
     expect(offsets.find((it) => it.partition === 2).offset, '1')
   })
   await tries('900 kB message', () => send([{ partition: 0, value: Buffer.alloc(900000, 1) }]))

@@ -19,6 +19,8 @@ const common = {
 }
 const topic = `platformatic-${process.pid}-${Date.now()}`
 const grouped = `${topic}-groups`
+// An hour ago, in milliseconds. Retention would delete much older records.
+const past = BigInt(Date.now() - 3_600_000)
 const admin = new Admin(common)
 
 const sleep = (time) => new Promise((resolve) => setTimeout(resolve, time))
@@ -281,9 +283,9 @@ const main = async () => {
   await tries('keys, headers, timestamps', async () => {
     const headers = [['twice', '1'], ['twice', '2']]
     const buffers = new Map(headers.map((it) => it.map((text) => Buffer.from(text))))
-    const message = { topic, partition: 2, key: Buffer.from('key'), value: Buffer.from('value'), headers: buffers, timestamp: 1600000000000n }
+    const message = { topic, partition: 2, key: Buffer.from('key'), value: Buffer.from('value'), headers: buffers, timestamp: past }
     const [it] = await read(2, at(2, await send([message])), 1)
-    expect([it.key.toString(), it.value.toString(), it.timestamp], ['key', 'value', 1600000000000n])
+    expect([it.key.toString(), it.value.toString(), it.timestamp], ['key', 'value', past])
     expect(it.headerEntries.map((it) => it.map(String)), headers)
   })
   await tries('idempotent producer', async () => {
@@ -300,8 +302,8 @@ const main = async () => {
   })
   await tries('from an offset', async () => expect((await read(0, at(0, 77n), 1))[0].offset, 77n))
   await tries('from a time', async () => {
-    await send([{ topic, partition: 2, value: Buffer.from('later'), timestamp: 1700000000000n }])
-    const [, , from] = await offsets(topic, 1650000000000n)
+    await send([{ topic, partition: 2, value: Buffer.from('later'), timestamp: past + 2000n }])
+    const [, , from] = await offsets(topic, past + 1000n)
     expect(values(await read(2, at(2, from), 1)), ['later'])
   })
   await tries('900 kB message', async () => {

@@ -16,6 +16,8 @@ CREATES = os.environ["CREATES"]
 # How librdkafka connects to the cluster, and the keywords for security of kafka-python and aiokafka.
 CLUSTER = {**secured.librdkafka(), "bootstrap.servers": BOOTSTRAP}
 SECURITY = secured.pure_python()
+# An hour ago, in milliseconds. Retention would delete much older records.
+PAST = int((time.time() - 3600) * 1000)
 
 
 def topic(client):

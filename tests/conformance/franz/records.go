@@ -14,6 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// An hour ago, in milliseconds. Retention would delete much older records.
+var past = time.Now().Add(-time.Hour).UnixMilli()
+
 func metadata(ctx context.Context) {
 	found := must(admin.BrokerMetadata(ctx))
 	expect(found.Brokers.NodeIDs(), []int32{1, 2, 3})
@@ -110,7 +113,7 @@ func codec(kind uint8, codec kgo.CompressionCodec) func(context.Context) {
 
 func trimmings(ctx context.Context) {
 	headers := []kgo.RecordHeader{{Key: "twice", Value: []byte("1")}, {Key: "twice", Value: []byte("2")}, {Key: "null"}}
-	when := time.UnixMilli(1_600_000_000_000)
+	when := time.UnixMilli(past)
 	sent := &kgo.Record{Topic: name, Partition: 2, Key: []byte("key"), Value: []byte("value"), Headers: headers, Timestamp: when}
 	check(send(ctx, []*kgo.Record{sent}))
 	found := read(ctx, 2, at(sent.Offset), 1)[0]
@@ -142,11 +145,11 @@ func fromAnOffset(ctx context.Context) {
 }
 
 func fromATime(ctx context.Context) {
-	later := &kgo.Record{Topic: name, Partition: 2, Value: []byte("later"), Timestamp: time.UnixMilli(1_700_000_000_000)}
+	later := &kgo.Record{Topic: name, Partition: 2, Value: []byte("later"), Timestamp: time.UnixMilli(past + 2000)}
 	check(send(ctx, []*kgo.Record{later}))
-	found := must(admin.ListOffsetsAfterMilli(ctx, 1_650_000_000_000, name))
+	found := must(admin.ListOffsetsAfterMilli(ctx, past+1000, name))
 	expect(found[name][2].Offset, later.Offset)
-	expect(texts(read(ctx, 2, kgo.NewOffset().AfterMilli(1_650_000_000_000), 1)), []string{"later"})
+	expect(texts(read(ctx, 2, kgo.NewOffset().AfterMilli(past+1000), 1)), []string{"later"})
 }
 
 func large(ctx context.Context) {

@@ -58,6 +58,8 @@ class Client {
     static final String GROUPED = NAME + "-groups";
     static final List<TopicPartition> PARTITIONS = IntStream.range(0, 3).mapToObj(n -> new TopicPartition(GROUPED, n)).toList();
     static final Duration TIMEOUT = Duration.ofSeconds(30);
+    // An hour ago, in milliseconds. Retention would delete much older records.
+    static final long PAST = System.currentTimeMillis() - 3_600_000;
     static Admin admin;
 
     interface Check {
@@ -151,14 +153,14 @@ class Client {
     }
 
     static void trimmings() throws Exception {
-        var record = new ProducerRecord<>(NAME, 2, 1_600_000_000_000L, "key".getBytes(), "value".getBytes());
+        var record = new ProducerRecord<>(NAME, 2, PAST, "key".getBytes(), "value".getBytes());
         record.headers().add("twice", "1".getBytes()).add("twice", "2".getBytes()).add("null", null);
         try (var producer = producer()) {
             producer.send(record).get();
         }
         var found = read(1, 0L, 2).get(0);
         expect(new String(found.key()) + " " + new String(found.value()), "key value");
-        expect(found.timestamp(), 1_600_000_000_000L);
+        expect(found.timestamp(), PAST);
         expect(
             Arrays.asList(found.headers().toArray()),
             List.of(new RecordHeader("twice", "1".getBytes()), new RecordHeader("twice", "2".getBytes()), new RecordHeader("null", (byte[]) null))
@@ -167,9 +169,9 @@ class Client {
 
     static void fromTime() throws Exception {
         try (var producer = producer(); var it = consumer()) {
-            producer.send(new ProducerRecord<>(NAME, 2, 1_700_000_000_000L, null, "later".getBytes())).get();
+            producer.send(new ProducerRecord<>(NAME, 2, PAST + 2000, null, "later".getBytes())).get();
             var where = new TopicPartition(NAME, 2);
-            expect(it.offsetsForTimes(Map.of(where, 1_650_000_000_000L)).get(where).offset(), 1L);
+            expect(it.offsetsForTimes(Map.of(where, PAST + 1000)).get(where).offset(), 1L);
         }
     }
 
