@@ -13,8 +13,8 @@ const RUNS: usize = 5;
 /// The limit for the time with a trace, as a multiple of the time without.
 const TRACE_RATIO: f64 = 1.25;
 
-/// Runs the reference scenario with and without its trace, and prints the median times.
-pub fn compare() {
+/// Runs the reference scenario with and without its trace, and prints the median times. Returns whether they keep the limit.
+pub fn compare() -> bool {
     let mut waits: [Vec<Duration>; 2] = Default::default();
     for _ in 0..RUNS {
         for (waits, trace) in waits.iter_mut().zip(["full", "none"]) {
@@ -29,6 +29,7 @@ pub fn compare() {
         "`trial run` of the reference takes {with:.2} s with its trace and {without:.2} s without, {:.2} times as long: at most {TRACE_RATIO}",
         with / without
     );
+    with / without <= TRACE_RATIO
 }
 
 /// The real time of one run.

@@ -5,7 +5,11 @@
 
 mod command;
 
-use std::{collections::BTreeMap, process::Command, time::Duration};
+use std::{
+    collections::BTreeMap,
+    process::{Command, ExitCode},
+    time::Duration,
+};
 
 use trial::{Engine, Options, Scenario, scenario};
 
@@ -82,7 +86,7 @@ fn cluster(name: &str, kind: Kind, times: u64) -> Measured {
     all
 }
 
-fn main() {
+fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).filter(|arg| arg != "--bench").collect();
     if let [flag, row] = args.as_slice()
         && flag == "--row"
@@ -94,22 +98,25 @@ fn main() {
             .expect("--row must be the number of a row of the table");
         let measured = (row.run)();
         println!("{} {} {} {}", measured.steps, measured.simulated.as_nanos(), cpu_ticks(), peak_kib());
-        return;
+        return ExitCode::SUCCESS;
     }
     println!(
         "{:<38} {:>10} {:>9} {:>13} {:>15} {:>9}",
         "", "steps", "CPU s", "steps/CPU s", "simulated s/CPU s", "peak MiB"
     );
     let mut costs: BTreeMap<&str, Cost> = BTreeMap::new();
+    let mut passes = true;
     for (index, row) in ROWS.iter().enumerate() {
         if !args.is_empty() && !args.iter().any(|wanted| row.name.contains(wanted.as_str())) {
             continue;
         }
         costs.extend(print_row(index, row).map(|cost| (row.name, cost)));
+        passes &= costs.contains_key(row.name);
     }
     if let Some(large) = costs.get(LARGE_GROUP) {
         let cpu = large.cpu_s / LARGE_RUNS as f64;
         println!("a run of the group of 200, three rebalances, takes {cpu:.2} CPU s: at most {LARGE_CPU_S}");
+        passes &= cpu <= LARGE_CPU_S;
     }
     for (what, small, large, most) in [
         ("group of 200 takes {} times one in the group of 5", SMALL_GROUP, LARGE_GROUP, GROUPS_RATIO),
@@ -121,17 +128,24 @@ fn main() {
         ),
     ] {
         if let (Some(small), Some(large)) = (costs.get(small), costs.get(large)) {
-            let ratio = format!("{:.2}", large.per_step() / small.per_step());
-            println!("a step in the {}: at most {most}", what.replace("{}", &ratio));
+            let ratio = large.per_step() / small.per_step();
+            println!("a step in the {}: at most {most}", what.replace("{}", &format!("{ratio:.2}")));
+            passes &= ratio <= most;
         }
     }
     if let (Some(few), Some(many)) = (costs.get(FEW_WORKERS), costs.get(MANY_WORKERS)) {
         let ratio = many.cpu_s / few.cpu_s;
         println!("a record with 100 workers takes {ratio:.2} times one with 3: at most {WORKERS_RATIO}");
+        passes &= ratio <= WORKERS_RATIO;
     }
     if args.is_empty() || args.iter().any(|wanted| command::NAME.contains(wanted.as_str())) {
-        command::compare();
+        passes &= command::compare();
     }
+    if passes {
+        return ExitCode::SUCCESS;
+    }
+    eprintln!("a row has failed, or a figure is above its limit. The limits are for an idle machine");
+    ExitCode::FAILURE
 }
 
 /// The cost of a row.
