@@ -143,6 +143,20 @@ mod tests {
         }
     }
 
+    /// Broker 1 gets its replica after its restart, and copies the record before it registers.
+    #[test]
+    fn a_crash_counts_for_a_replica_that_is_newer_than_it() {
+        for (how, fired) in [(Stop::PowerLoss, 0), (Stop::Halted(HaltReason::Shutdown), 1)] {
+            let mut bench = Bench::with("leader_has_all_committed", |setup| setup.elr = true);
+            bench.join(1).join(2).join(3).stop(b(1), how).start(b(1));
+            bench.elect(2, 1, &[1, 2]).leads(2, 1).follows(1, 1, 2);
+            bench.append(b(2), Leader, 0, 1, 7).append(b(1), Follower, 0, 1, 7).hw(2, 1, 1, &[1, 2]);
+            bench.stop(b(2), Stop::PowerLoss).start(b(2)).recovered(2, 0, None);
+            bench.registered(1, 2).registered(2, 2).elected(2, 2, &[2], true).leads(2, 2);
+            assert_eq!(bench.fired(), fired, "{how:?}");
+        }
+    }
+
     #[test]
     fn a_broker_that_crashes_while_it_joins_the_isr_counts_as_crashed() {
         let mut bench = Bench::with("leader_has_all_committed", |setup| {

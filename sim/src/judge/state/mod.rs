@@ -685,6 +685,10 @@ impl Cluster {
                 }
                 broker.lives.push((*epoch, *incarnation));
                 (broker.registered, broker.fenced, broker.leaving) = (Some(*epoch), true, false);
+                // Only now do the controllers learn of the crash. It counts for replicas that are newer than it, too.
+                if std::mem::take(&mut broker.has_crashed) {
+                    self.counts_as_crashed(id);
+                }
             }
             Event::BrokerFenced { .. } => broker.fenced = true,
             Event::BrokerUnregistered { .. } => (broker.registered, broker.fenced) = (None, true),
@@ -773,6 +777,9 @@ impl Cluster {
         is_noted &= self.directories.of(node).is_none_or(|own| own.failed.is_empty());
         let (unclean, lost_power) =
             (how != Stop::Halted(HaltReason::Shutdown) || !is_noted, how == Stop::PowerLoss);
+        if let Some(broker) = self.broker_mut(node) {
+            broker.has_crashed |= unclean;
+        }
         let end = ProcessEnd { unclean, lost_power, lost_disk };
         for partition in &mut self.partitions {
             partition.stopped(node, end);
