@@ -36,6 +36,8 @@ struct Rewrite {
     was_copied: bool,
     /// The follower with the diverged records, until it leads or its high watermark passes them. Its truncation ends the rewrite.
     unread_on: Option<NodeId>,
+    /// The replicas that have truncated their diverged records, each with the committed offset that it must reach again.
+    catching_up: Vec<(NodeId, Offset)>,
 }
 
 impl Cluster {
@@ -69,8 +71,7 @@ impl Cluster {
                 self.partition_mut(partition).exposes(node, to);
             }
             Event::Truncated { partition, to, .. } if self.has_rewrites(partition) => {
-                let rewrites = &mut self.partition_mut(partition).restarts.rewrites;
-                rewrites.retain(|it| it.unread_on != Some(node) || it.offsets.start < to);
+                self.partition_mut(partition).truncates_rewritten(node, to);
             }
             _ => {}
         }
@@ -101,6 +102,7 @@ impl Partition {
                 offsets: from..to,
                 was_copied,
                 unread_on: None,
+                catching_up: Vec::new(),
             });
         }
     }
@@ -117,6 +119,7 @@ impl Partition {
                 offsets,
                 was_copied: true,
                 unread_on: Some(follower.node),
+                catching_up: Vec::new(),
             })
         });
         let before = self.restarts.rewrites.len();
@@ -124,10 +127,19 @@ impl Partition {
         self.restarts.has_needed_lost_epochs |= self.restarts.rewrites.len() > before;
     }
 
+    /// A replica that has diverged stays in the ISR while it truncates, and then lacks the committed records.
+    fn truncates_rewritten(&mut self, node: NodeId, to: Offset) {
+        if let Some(at) = self.diverges_at(node) {
+            self.restarts.rewrites[at].catching_up.push((node, self.high_watermark));
+        }
+        self.restarts.rewrites.retain(|it| it.unread_on != Some(node) || it.offsets.start < to);
+    }
+
     /// The records of `node` below `end` may be read from now on.
     fn exposes(&mut self, node: NodeId, end: Offset) {
         for it in self.restarts.rewrites.iter_mut().filter(|it| it.offsets.start < end) {
             it.unread_on.take_if(|it| *it == node);
+            it.catching_up.retain(|(other, committed)| *other != node || end < *committed);
         }
     }
 
@@ -136,9 +148,17 @@ impl Partition {
         self.restarts.has_needed_lost_epochs
     }
 
-    /// The rewrite because of which the replica on `node` differs from the committed log, or may do so.
+    /// The rewrite because of which the replica on `node` differs from the committed log, or still has to copy it again.
     fn divergence(&self, node: NodeId) -> Option<&Rewrite> {
-        self.restarts.rewrites.iter().find(|Rewrite { offsets, .. }| {
+        let end = self.replica(node)?.end;
+        let lacks = |it: &&Rewrite| it.catching_up.iter().any(|it| it.0 == node && end < it.1);
+        let rewrites = &self.restarts.rewrites;
+        self.diverges_at(node).map(|at| &rewrites[at]).or_else(|| rewrites.iter().find(lacks))
+    }
+
+    /// The index of the rewrite at which the replica on `node` differs from the committed log, or may do so.
+    fn diverges_at(&self, node: NodeId) -> Option<usize> {
+        self.restarts.rewrites.iter().position(|Rewrite { offsets, .. }| {
             self.replica(node).is_some_and(|replica| match replica.departs(&self.committed_log) {
                 Some(first) => first.base < offsets.end && first.end > offsets.start,
                 None => replica.opaque && replica.agreed < offsets.end,

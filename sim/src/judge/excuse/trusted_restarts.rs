@@ -79,6 +79,17 @@ mod tests {
         assert_eq!(bench.replicated(1, 1, 9, &[]).append(b(2), Follower, 1, 1, 10).fired(), 1);
     }
 
+    /// Broker 2 has the first record @0, leads, and commits it again. Broker 1 is still in the ISR.
+    #[test]
+    fn a_replica_that_truncates_rewritten_records_is_excused_until_it_has_caught_up() {
+        let mut bench = writes_offset_again(Bench::on_zookeeper("candidates_have_all_committed"));
+        bench.elect(2, 2, &[1, 2, 3]).leads(2, 2).hw(2, 2, 1, &[1, 2, 3]).follows(1, 2, 2);
+        bench.append(b(2), Leader, 1, 2, 9).append(b(3), Follower, 1, 2, 9).hw(2, 2, 2, &[2, 3]);
+        assert_eq!(bench.truncate(1, 0, 0).fired(), 0);
+        bench.append(b(1), Follower, 0, 1, 7).append(b(1), Follower, 1, 2, 9).adopt(1, 2, 2);
+        assert_eq!(bench.truncate(1, 0, 2).fired(), 1);
+    }
+
     #[test]
     fn the_excuse_ends_when_a_follower_has_its_records_back() {
         let mut bench = Bench::on_zookeeper("candidates_have_all_committed").begun();
