@@ -130,7 +130,7 @@ impl Check for ConsumersReachTheEnd {
                     || scene.stops_consumers(known, at)
                     || unread.is_none()
                     || is_hidden
-                    || scene.restores_behind_skipped_marker(INFO.name, client.node, partition.id)
+                    || scene.excuses_restoration(INFO.name, client.node, partition.id)
                     || !is_led(scene, known)
                     || scene.waits_for_former_epoch(client.node, known)
                 {

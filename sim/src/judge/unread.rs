@@ -68,7 +68,7 @@ pub(crate) fn unread_by_group(scene: Scene<'_>, check: &str, id: &GroupId) -> Op
         .filter(|client| client.member.as_ref().is_some_and(|member| member.group == *id));
     let isolated = members.clone().any(|client| client.read_committed);
     let cannot_restore = |node, input| {
-        scene.restores_behind_skipped_marker(check, node, input)
+        scene.excuses_restoration(check, node, input)
             || scene
                 .changelog_of(node, input)
                 .is_some_and(|it| scene.gets_no_leader(it) && scene.is_stranded(it))

@@ -195,6 +195,16 @@ impl Scene<'_> {
                 && self.excuses_outcomes(check, self.transactional_id_of(client).map(|it| &it.id))
     }
 
+    /// Whether a processor cannot read `input`, because the restoration of its store waits for an open transaction.
+    pub(crate) fn excuses_restoration(&self, check: &str, client: NodeId, input: TopicPartition) -> bool {
+        let restoring = self.history.skipped_markers.restoring.get(&(client, input));
+        let Some(&(changelog, end)) = restoring else { return false };
+        let Some(log) = self.cluster.partition(changelog) else { return false };
+        self.setup.client(client).is_some_and(|it| it.read_committed)
+            && !self.setup.demands(check)
+            && (self.waits_for_skipped_marker(log, end) || self.waits_for_late_timeout(log, end))
+    }
+
     /// Whether a partition may not know the last records of a producer: it has lost records, or its topic was created
     /// anew.
     pub(crate) fn excuses_unknown_producer(&self, check: &str, partition: TopicPartition) -> bool {

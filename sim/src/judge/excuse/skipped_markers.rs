@@ -33,7 +33,7 @@ pub(crate) struct SkippedMarkers {
     newest: Offset,
     skipped: Vec<Skipped>,
     /// The stores that are being restored, by processor and input: the changelog, and how far it must be read.
-    restoring: BTreeMap<(NodeId, TopicPartition), (TopicPartition, Offset)>,
+    pub(super) restoring: BTreeMap<(NodeId, TopicPartition), (TopicPartition, Offset)>,
 }
 
 #[derive(PartialEq)]
@@ -128,19 +128,10 @@ impl Scene<'_> {
         self.grants(&EXCUSE, is_skipped && !self.setup.has_zookeeper())
     }
 
-    /// Whether a processor cannot read `input`, because the restoration of its store waits for a skipped marker.
-    pub(crate) fn restores_behind_skipped_marker(
-        &self,
-        check: &str,
-        client: NodeId,
-        input: TopicPartition,
-    ) -> bool {
-        let markers = &self.history.skipped_markers;
-        let Some(&(changelog, end)) = markers.restoring.get(&(client, input)) else { return false };
-        let Some(log) = self.cluster.partition(changelog) else { return false };
-        let waits = self.setup.client(client).is_some_and(|it| it.read_committed)
-            && markers.skipped.iter().any(|it| it.partition == changelog && it.holds_readers_up(log, end));
-        self.grants(&EXCUSE, waits && !self.setup.demands(check))
+    /// Whether a skipped marker keeps the last stable offset of `log` below `end`.
+    pub(super) fn waits_for_skipped_marker(&self, log: &Partition, end: Offset) -> bool {
+        let mut skipped = self.history.skipped_markers.skipped.iter();
+        self.grants(&EXCUSE, skipped.any(|it| it.partition == log.id && it.holds_readers_up(log, end)))
     }
 }
 
@@ -186,7 +177,7 @@ mod tests {
             [(1, 1, true, true), (2, 1, true, false), (1, 0, true, false), (1, 1, false, false)]
         {
             let mut bench = Bench::with(check, |setup| setup.clients[1].read_committed = isolated).begun();
-            let waits = |bench: &Bench, id| bench.judge.scene().restores_behind_skipped_marker(check, C1, id);
+            let waits = |bench: &Bench, id| bench.judge.scene().excuses_restoration(check, C1, id);
             commits(&mut bench, applied);
             bench.say(C1, Event::StoreRestoring { partition: input, changelog: P, end: Offset(end) });
             assert_eq!(waits(&bench, input), may_wait, "{applied}, {end}, {isolated}");

@@ -1,11 +1,11 @@
 //! The wall clock of a coordinator is set back.
 
-use trial_model::{event::GroupState, protocol::transactions::TransactionState};
+use trial_model::{event::GroupState, protocol::transactions::TransactionState, units::Offset};
 
 use super::{Excuse, OnKafka};
 use crate::judge::{
     scene::Scene,
-    state::{CoordinatedTransaction, groups::Group},
+    state::{CoordinatedTransaction, Partition, groups::Group},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -44,6 +44,13 @@ impl Scene<'_> {
                 && self.at.since(began) < timeout.unwrap_or_default() + clocks,
         )
     }
+
+    /// Whether such a transaction keeps the last stable offset of `log` below `end`.
+    pub(super) fn waits_for_late_timeout(&self, log: &Partition, end: Offset) -> bool {
+        let open = log.transactions.first_open().filter(|(_, first, _)| *first < end);
+        let known = open.and_then(|(producer, ..)| self.cluster.transactions.of_producer(producer));
+        known.is_some_and(|it| it.partitions.contains(&log.id) && self.timeout_waits_for_wall_clock(it))
+    }
 }
 
 #[cfg(test)]
@@ -69,6 +76,27 @@ mod tests {
             assert_eq!(bench.unsettled().len(), 1, "the judge waits while the run goes on");
             bench.finish();
             assert_eq!(bench.fired(), fired, "{state}, and the clocks were moved by {clocks} s");
+        }
+    }
+
+    #[test]
+    fn a_restoration_may_wait_for_such_a_transaction() {
+        use trial_model::{event::Event, units::TopicPartition};
+        let (check, input) = ("consumers_reach_the_end", TopicPartition { partition: 7, ..P });
+        for (clocks, end, may_wait) in [(300, 1, true), (2, 1, false), (300, 0, false)] {
+            let mut bench = Bench::with(check, |setup| {
+                (setup.patience.clocks, setup.clients[1].read_committed) = (Duration::from_secs(clocks), true)
+            })
+            .begun();
+            bench.txn_state(1, 1, super::TransactionState::Ongoing, 7, 3);
+            bench.append_as(b(1), Leader, P, 0, 1, 5, stamp(7, 3, 0)).hw(1, 1, 1, &[1, 2, 3]);
+            bench.say(C1, Event::StoreRestoring { partition: input, changelog: P, end: super::Offset(end) });
+            bench.phase(Phase::Settle).wait(120).finish();
+            assert_eq!(
+                bench.judge.scene().excuses_restoration(check, C1, input),
+                may_wait,
+                "{clocks}, {end}"
+            );
         }
     }
 
