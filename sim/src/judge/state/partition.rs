@@ -351,7 +351,7 @@ impl Partition {
         self.rules.min_insync.clamp(1, self.most_replicas())
     }
 
-    /// The same for the largest value that the topic may have been created with.
+    /// The same for the largest value that the topic may have. Only so many replicas are sure to accept writes.
     pub fn most_insync(&self) -> usize {
         self.rules.most_insync.clamp(1, self.most_replicas())
     }
