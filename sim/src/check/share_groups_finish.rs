@@ -1,5 +1,7 @@
 //! Does a share group finish all its records? (`L-share`)
 
+use std::collections::BTreeSet;
+
 use trial_model::{
     event::EventKind,
     units::{GroupId, Offset},
@@ -44,10 +46,12 @@ impl Check for ShareGroupsFinish {
         if !internal.all(|it| is_led(scene, it) && is_writable(scene, it)) {
             return None;
         }
+        // Each group is looked at once: `first_left` passes all its records.
+        let mut seen = BTreeSet::new();
         for client in
             scene.setup.clients.iter().filter(|it| cluster.process(it.node).is_some_and(|it| it.is_running()))
         {
-            let Some((group, topic)) = &client.shares else { continue };
+            let Some((group, topic)) = client.shares.as_ref().filter(|it| seen.insert(*it)) else { continue };
             let is_read = |it: &Partition| {
                 !it.deleted && cluster.topic_name(it.id.topic) == Some(topic) && is_led(scene, it)
             };
