@@ -180,7 +180,7 @@ impl Sockets {
     /// The source and the destination of a packet to this address. Binds the socket.
     pub(super) fn route(&mut self, id: SocketId, sockaddr: &[u8]) -> Result<(SocketAddr, SocketAddr)> {
         let it = self.get(id);
-        let is_plain_v4 = it.protocol == Protocol::Udp && family_of(sockaddr)? == AF_INET;
+        let is_plain_v4 = it.kind == SOCK_DGRAM && family_of(sockaddr)? == AF_INET;
         let mut to = parse(if is_plain_v4 { AF_INET } else { it.family }, sockaddr)?;
         let (own, loopback) = (
             it.inet.asked.ip(),

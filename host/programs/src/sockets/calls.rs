@@ -83,7 +83,7 @@ impl Sockets {
             }
             (Accept, _) => out.name = self.accept(id).map(|it| self.peer_name(*new.insert(it)))?,
             (Connect { name }, Some(Tcp)) => self.connect_tcp(id, &name.bytes)?,
-            (Connect { name }, Some(Udp)) => self.connect_udp(id, &name.bytes)?,
+            (Connect { name }, Some(Udp | UdpLite)) => self.connect_udp(id, &name.bytes)?,
             (Connect { name }, Some(Unix)) => self.connect_unix(id, &name)?,
             (Connect { name }, Some(Netlink)) => self.address_kernel(id, &name.bytes)?,
             (Shutdown { how }, _) => self.shutdown(id, how)?,
@@ -98,7 +98,7 @@ impl Sockets {
                 return Err(Errno::OPNOTSUPP);
             }
             (Send { bytes, flags, .. }, Some(Tcp)) => out.result = self.send_tcp(id, bytes, flags)? as i64,
-            (Send { bytes, flags, to, controls, .. }, Some(Udp)) => {
+            (Send { bytes, flags, to, controls, .. }, Some(Udp | UdpLite)) => {
                 self.send_udp(id, &bytes, flags, &to.bytes, &controls)?;
                 out.result = bytes.len() as i64;
             }
@@ -137,6 +137,7 @@ impl Sockets {
             (AF_UNIX, SOCK_STREAM | SOCK_DGRAM | SOCK_SEQPACKET, 0 | AF_UNIX) => Protocol::Unix,
             (AF_INET | AF_INET6, SOCK_STREAM, 0 | IPPROTO_TCP) => Protocol::Tcp,
             (AF_INET | AF_INET6, SOCK_DGRAM, 0 | IPPROTO_UDP) => Protocol::Udp,
+            (AF_INET | AF_INET6, SOCK_DGRAM, IPPROTO_UDPLITE) => Protocol::UdpLite,
             (AF_NETLINK, SOCK_RAW | SOCK_DGRAM, NETLINK_ROUTE) => Protocol::Netlink,
             (AF_INET | AF_INET6, SOCK_RAW, 1..) | (AF_PACKET, ..) => return Err(Errno::PERM),
             (AF_INET | AF_INET6, SOCK_RAW, _) => return Err(Errno::PROTONOSUPPORT),

@@ -11,6 +11,9 @@ use super::{Edge, Protocol, SECOND, Socket, SocketId, Sockets, State, field, int
 const BUFFER: i32 = 212_992;
 /// Linux 5.15 has no option with a higher number, at any level.
 const LAST_OPTION: i32 = 104;
+/// The options of UDP-Lite. The kernel's headers for programs lack them.
+pub const UDPLITE_SEND_CSCOV: i32 = 10;
+pub const UDPLITE_RECV_CSCOV: i32 = 11;
 
 #[derive(Clone, Default)]
 pub struct Options {
@@ -40,6 +43,8 @@ enum Values {
     Byte(i32),
     /// Linux doubles the value. The result is at least this.
     Buffer(i32),
+    /// The bytes that a checksum of UDP-Lite covers, with the header. Zero is all.
+    Coverage,
 }
 
 /// The default and the values of each option that is one number.
@@ -66,6 +71,7 @@ fn number(level: i32, name: i32) -> Option<(i32, Values)> {
             IPV6_V6ONLY | IPV6_RECVPKTINFO | IPV6_RECVHOPLIMIT | IPV6_RECVTCLASS | IPV6_RECVERR,
         ) => (0, Flag),
         (IPPROTO_IPV6, IPV6_UNICAST_HOPS) => (64, Byte(0)),
+        (IPPROTO_UDPLITE, UDPLITE_SEND_CSCOV | UDPLITE_RECV_CSCOV) => (0, Coverage),
         // Harmless: these only move a segment, a wake-up or the choice of a port in time.
         (IPPROTO_TCP, TCP_NODELAY | TCP_CORK | TCP_FASTOPEN_CONNECT)
         | (IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT) => (0, Flag),
@@ -116,6 +122,7 @@ impl Socket {
             IPPROTO_IPV6 => self.family == AF_INET6,
             IPPROTO_TCP => self.protocol == Protocol::Tcp,
             IPPROTO_UDP => self.protocol == Protocol::Udp,
+            IPPROTO_UDPLITE => self.protocol == Protocol::UdpLite,
             SOL_NETLINK => self.protocol == Protocol::Netlink,
             _ => level == SOL_SOCKET,
         }
@@ -186,6 +193,8 @@ impl Sockets {
             Values::Byte(least) if (least..=255).contains(&value) => value,
             Values::Byte(_) if value == -1 => default,
             Values::Buffer(least) => least.max(2 * (value as u32).min(BUFFER as u32) as i32),
+            Values::Coverage if value == 0 => 0,
+            Values::Coverage => value.clamp(8, 65_535),
             _ => return Err(Errno::INVAL),
         };
         match (level, name) {
@@ -215,9 +224,10 @@ impl Sockets {
             }
             (SOL_SOCKET, SO_TYPE) => it.kind,
             (SOL_SOCKET, SO_DOMAIN) => it.family,
-            (SOL_SOCKET, SO_PROTOCOL) => {
-                [IPPROTO_TCP, IPPROTO_UDP].into_iter().find(|level| it.has_level(*level)).unwrap_or(0)
-            }
+            (SOL_SOCKET, SO_PROTOCOL) => [IPPROTO_TCP, IPPROTO_UDP, IPPROTO_UDPLITE]
+                .into_iter()
+                .find(|level| it.has_level(*level))
+                .unwrap_or(0),
             (SOL_SOCKET, SO_ERROR) => it.error.take().map_or(0, Errno::raw_os_error),
             (SOL_SOCKET, SO_ACCEPTCONN) => (it.state == State::Listening).into(),
             (SOL_SOCKET, SO_SNDLOWAT) => 1,

@@ -21,6 +21,7 @@ const MOST_IN_VIEW: usize = 1 << 15;
 pub enum Protocol {
     Tcp,
     Udp,
+    UdpLite,
     Unix,
     Netlink,
     /// No socket. Only its holders count.

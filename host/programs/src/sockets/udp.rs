@@ -1,4 +1,4 @@
-//! UDP within the machine. A datagram to another machine is dropped and reported, unless it asks a name server.
+//! UDP and UDP-Lite within the machine. A datagram to another machine is dropped and reported, unless it asks a name server.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -10,6 +10,7 @@ use super::{
     addresses::{Inet, family_of, octets},
     field, integers,
     network::as_v4,
+    options::{UDPLITE_RECV_CSCOV, UDPLITE_SEND_CSCOV},
     socket::OVERHEAD,
 };
 use crate::{Refusal, Report};
@@ -23,6 +24,8 @@ struct Header {
     to: SocketAddr,
     hop_limit: i32,
     traffic_class: i32,
+    /// `UDPLITE_SEND_CSCOV` of the sender.
+    coverage: i32,
 }
 
 impl Sockets {
@@ -55,9 +58,10 @@ impl Sockets {
         if self.get(id).is_write_shut {
             return Err(Errno::PIPE);
         }
-        if let Some(receiver) = self.receiver(Protocol::Udp, from, to).filter(|_| self.is_own(to.ip())) {
+        let protocol = self.get(id).protocol;
+        if let Some(receiver) = self.receiver(protocol, from, to).filter(|_| self.is_own(to.ip())) {
             self.deliver(receiver, header, bytes);
-        } else if to.port() == DNS_PORT
+        } else if (protocol, to.port()) == (Protocol::Udp, DNS_PORT)
             && let Some(lookup) = self.name_server.look_up(bytes, self.address)
         {
             if let Some(response) = lookup.response {
@@ -67,7 +71,7 @@ impl Sockets {
         } else {
             self.reports.push(Report::Refused(Refusal::Datagram(as_v4(to))));
             if self.is_broadcast(to.ip()) {
-                self.candidates(Protocol::Udp, from, to)
+                self.candidates(protocol, from, to)
                     .into_iter()
                     .for_each(|it| self.deliver(it, header, bytes));
             } else if self.is_own(to.ip()) {
@@ -90,7 +94,8 @@ impl Sockets {
             (IPPROTO_IPV6, [IPV6_UNICAST_HOPS, IPV6_TCLASS])
         };
         let [hop_limit, traffic_class] = names.map(|name| self.get(id).option(level, name));
-        let mut header = Header { from, to, hop_limit, traffic_class };
+        let coverage = self.get(id).option(IPPROTO_UDPLITE, UDPLITE_SEND_CSCOV);
+        let mut header = Header { from, to, hop_limit, traffic_class, coverage };
         for Control { level, kind, data } in controls {
             let byte = |default| match data[..].try_into().map(i32::from_ne_bytes) {
                 Ok(-1) => Ok(default),
@@ -122,7 +127,10 @@ impl Sockets {
 
     fn deliver(&mut self, id: SocketId, header: Header, bytes: &[u8]) {
         let (it, ip) = (self.get(id), header.to.ip());
-        if it.queued + it.queue.len() * OVERHEAD > it.receive_buffer() {
+        let is_partial = (1..bytes.len() as i32 + 8).contains(&header.coverage);
+        let least = it.options.numbers.get(&(IPPROTO_UDPLITE, UDPLITE_RECV_CSCOV));
+        let covers_too_little = is_partial && least.is_some_and(|it| *it == 0 || header.coverage < *it);
+        if covers_too_little || it.queued + it.queue.len() * OVERHEAD > it.receive_buffer() {
             return;
         }
         let index = integers(&[self.interfaces()[usize::from(!ip.is_loopback())].index]);
