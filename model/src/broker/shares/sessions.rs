@@ -250,6 +250,11 @@ impl Broker {
                 }
             }
         }
+        // A bug of Kafka: its handler ends with an exception at a topic without a name. The session goes on, and the member
+        // holds records that it never gets.
+        if response.partitions.iter().any(|it| it.error == Some(ErrorCode::UnknownTopicId)) {
+            response = ShareResponse::refused(ErrorCode::UnknownServerError);
+        }
         for it in &mut response.partitions {
             let error = if is_fetch { it.error } else { it.acknowledge_error };
             it.leader = error.and_then(|error| self.leader_hint(it.partition, error));
