@@ -16,6 +16,9 @@ READS = "exec kcat -CquE -b kafka:9092 -t orders"
 def test_a_branch_times_out(tmp_path: Path) -> None:
     script = f"while [ -e started ]; do while :; do :; done; done; touch started; {READS}"
     write(tmp_path, script, nemesis=NEMESIS, faults=[fault("a", {"at": "3s"}, "crash")])
+    # A fast machine would reach the default of `computes` before the timeout.
+    file = tmp_path / "it.scenario.json"
+    file.write_text(file.read_text().replace('"restart": "no"', '"restart": "no", "computes": "10m"'))
     assert "run_timeout" in run(tmp_path, "fuzz --base=1 --seeds=1 --run-timeout=15s").stdout
     assert starts(tmp_path)["branches"] == 1
 
