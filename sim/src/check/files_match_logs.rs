@@ -46,6 +46,15 @@ struct FilesMatchLogs {
     next_look: BTreeMap<NodeId, Instant>,
     /// The servers that have crashed, or whose disks were damaged.
     harmed: NodeSet,
+    late: BTreeMap<NodeId, LateSnapshot>,
+}
+
+/// A server's own metadata snapshot, which it completed after one from the leader had replaced its log. As in Kafka, the file
+/// stays until the log start moves again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct LateSnapshot {
+    end: Offset,
+    log_start: Offset,
 }
 
 type Files<'a> = &'a [(FileName, u64)];
@@ -54,7 +63,7 @@ type Wrong = (Finding, FileName, &'static str);
 
 impl Inspect for FilesMatchLogs {
     fn inspects(&self) -> &'static [EventKind] {
-        &[EventKind::Recovered]
+        &[EventKind::Recovered, EventKind::SnapshotWritten]
     }
 
     fn world(&mut self, event: &WorldEvent) {
@@ -71,8 +80,14 @@ impl Inspect for FilesMatchLogs {
     }
 
     fn inspect(&mut self, inside: Inside<'_>, found: &mut Found) {
-        for event in inside.events.iter().filter(|_| !self.harmed.contains(inside.node)) {
+        for event in inside.events {
+            if let Event::SnapshotWritten { end, .. } = *event
+                && let Some(log_start) = metadata_log(inside.state).map(Log::start).filter(|it| end < *it)
+            {
+                self.late.insert(inside.node, LateSnapshot { end, log_start });
+            }
             if let Event::Recovered { partition, damage, clean: true, .. } = event
+                && !self.harmed.contains(inside.node)
                 && !damage.is_empty()
             {
                 found.report(INFO.name, |n| {
@@ -93,7 +108,8 @@ impl Inspect for FilesMatchLogs {
         let files: Vec<_> = [inside.disk].into_iter().chain(inside.other_disks).map(Disk::files).collect();
         let count: usize = files.iter().map(Vec::len).sum();
         *next_look = inside.now.monotonic + REST_PER_FILE * count as u32;
-        let Some((finding, file, why)) = first_wrong(inside, rest, &files) else { return };
+        let late = self.late.get(&inside.node).copied();
+        let Some((finding, file, why)) = first_wrong(inside, rest, &files, late) else { return };
         *next_look = Instant::FOREVER;
         let partition = if let Dir::Log(id) = file.dir { Some(id) } else { None };
         let what = match finding {
@@ -110,14 +126,27 @@ impl Inspect for FilesMatchLogs {
     }
 }
 
+fn metadata_log(server: &Node) -> Option<&Log> {
+    match server {
+        Node::Controller(controller) => Some(controller.quorum().log()),
+        Node::Broker(broker) => broker.quorum().map(|it| it.log()),
+        _ => None,
+    }
+}
+
 /// `files` has the sorted files of each disk.
-fn first_wrong(inside: Inside<'_>, rest: Rest<'_>, files: &[Vec<(FileName, u64)>]) -> Option<Wrong> {
+fn first_wrong(
+    inside: Inside<'_>,
+    rest: Rest<'_>,
+    files: &[Vec<(FileName, u64)>],
+    late: Option<LateSnapshot>,
+) -> Option<Wrong> {
     let of_log = |log: &Log, disk: &Disk, files: Files<'_>| {
         let dir = Dir::Log(log.partition());
         let files =
             &files[files.partition_point(|it| it.0.dir < dir)..files.partition_point(|it| it.0.dir <= dir)];
         missing(log, files)
-            .or_else(|| left_over(log, files, rest))
+            .or_else(|| left_over(log, files, rest, late))
             .or_else(|| unreadable(log, files, disk))
             .or_else(|| misindexed(log))
             .or_else(|| stale_index(log, disk))
@@ -174,7 +203,8 @@ fn missing(log: &Log, files: Files<'_>) -> Option<Wrong> {
     })
 }
 
-fn left_over(log: &Log, files: Files<'_>, rest: Rest<'_>) -> Option<Wrong> {
+fn left_over(log: &Log, files: Files<'_>, rest: Rest<'_>, late: Option<LateSnapshot>) -> Option<Wrong> {
+    let is_late = |end| late == Some(LateSnapshot { end, log_start: log.start() });
     let is_gone = |base: Offset| log.whole_segments().binary_search_by_key(&base, |it| it.base).is_err();
     let is_orphan =
         |kind| matches!(kind, FileKind::OffsetIndex(base) | FileKind::TimeIndex(base) if is_gone(base));
@@ -189,7 +219,7 @@ fn left_over(log: &Log, files: Files<'_>, rest: Rest<'_>) -> Option<Wrong> {
             _ if rest.has_crashed => return None,
             // The two indexes that a shutdown has written for the active segment may stay until the next start.
             (Suffix::None, kind) if is_orphan(kind) && orphans > 2 => "the segment of this index is gone",
-            (Suffix::None, FileKind::MetadataSnapshot(end, _)) if end < log.start() => {
+            (Suffix::None, FileKind::MetadataSnapshot(end, _)) if end < log.start() && !is_late(end) => {
                 "the log no longer reaches back to this snapshot"
             }
             _ => return None,
