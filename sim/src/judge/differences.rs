@@ -122,6 +122,12 @@ pub const DIFFERENCES: &[Difference] = &[
         shows: |_, scene| scene.cluster.partitions.iter().any(|it| it.has_needed_lost_epochs()),
     },
     Difference {
+        name: "unreported_directories",
+        case: "a reassignment only adds a replica to a broker with several log directories",
+        kafka: "on Kafka the controllers do not learn its directory",
+        shows: |_, scene| scene.history.touched.has_only_added_replica,
+    },
+    Difference {
         name: "client_clocks",
         case: "a simulated client's wall clock jumps",
         kafka: "the timeouts, back-offs and lingers of Kafka's clients follow the jump",
@@ -187,6 +193,7 @@ pub(super) struct Touched {
     has_served_short_segment: bool,
     has_closed_stale_index: bool,
     has_moved_client_clock: bool,
+    has_only_added_replica: bool,
 }
 
 impl Touched {
@@ -221,6 +228,12 @@ impl Touched {
             Event::AdminDone { .. } => {
                 self.has_change_at_resignation |=
                     self.resigned.is_some_and(|at| at < cluster.truth_at && now.since(at) < RESIGNATION);
+            }
+            // Kafka's broker compares the directory with the one before the change, and a new replica has none.
+            Event::LogPlaced { partition, from: None, .. } => {
+                let moving = cluster.partition(partition).and_then(|it| it.moving.as_ref());
+                self.has_only_added_replica |=
+                    moving.is_some_and(|it| it.adding.contains(node) && it.removing.is_empty());
             }
             Event::BrokerFenced { broker, at, .. } if cluster.is_news(node, at) => {
                 self.fenced(cluster, now, broker)

@@ -329,6 +329,17 @@ fn a_replica_on_a_new_disk_is_elected_if_it_returns_within_its_session() {
     }
 }
 
+/// Kafka 4.3.1 fails `log_moves_end` only in the first case.
+#[test]
+fn an_unreported_directory_is_announced_only_if_no_replica_goes() {
+    let (replicas, dirs) = (r#""replicas": [1, 2]"#, "/data/a,/data/b");
+    for (from, to, name) in
+        [(dirs, dirs, "unreported_directories"), (replicas, r#""replicas": [2]"#, ""), (dirs, "/data/a", "")]
+    {
+        assert_eq!(announced(&changed("added-replica-has-no-directory", from, to)), name, "{to}");
+    }
+}
+
 #[test]
 fn a_stale_index_is_announced_only_at_a_clean_restart() {
     for (kind, is_told) in [("shutdown", true), ("crash", false)] {
