@@ -38,7 +38,7 @@ pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
         |node| scene.cluster.serves_replica(node, partition.id) && !scene.waits_at_damage(partition, node);
     !partition.deleted
         && !scene.is_stranded(partition)
-        && state.replicas.iter().filter(|node| serves(**node)).count() >= partition.most_insync()
+        && state.replicas.iter().filter(|node| serves(**node)).count() >= partition.needed_insync()
 }
 
 impl Check for WritesComplete {

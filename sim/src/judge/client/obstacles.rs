@@ -107,7 +107,7 @@ impl Obstacles {
     /// A consumer may wait for any partition that it writes or commits to, and for any other program, such as its database.
     pub(super) fn tick(&mut self, scene: Scene<'_>) {
         let is_unavailable = |it: &Partition| {
-            let lacks_replicas = it.truth.as_ref().map(|state| state.isr.len() < it.most_insync());
+            let lacks_replicas = it.truth.as_ref().map(|state| state.isr.len() < it.needed_insync());
             !it.deleted && lacks_replicas.is_some_and(|lacks| lacks || live_leader(scene, it).is_none())
         };
         let is_down = |node: &NodeId| {

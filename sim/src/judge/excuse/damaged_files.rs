@@ -36,10 +36,10 @@ impl Partition {
 
     /// Whether the ISR stays below `min.insync.replicas`, because the other replicas cannot get past damage.
     fn is_stranded_by_damage(&self) -> bool {
-        let Some(state) = self.truth.as_ref().filter(|it| it.isr.len() < self.most_insync()) else {
+        let Some(state) = self.truth.as_ref().filter(|it| it.isr.len() < self.needed_insync()) else {
             return false;
         };
-        state.replicas.iter().filter(|node| !self.waits_at_damage(**node)).count() < self.most_insync()
+        state.replicas.iter().filter(|node| !self.waits_at_damage(**node)).count() < self.needed_insync()
     }
 
     /// Whether the leader of such a partition hides the record at `next`. Its high watermark cannot reach its predecessor's.
@@ -88,7 +88,7 @@ impl Scene<'_> {
             place.and_then(|place| self.cluster.partition(place.id)).is_some_and(|known| {
                 let replicas = known.truth.as_ref().map_or(&[][..], |state| &state.replicas);
                 let waiting = replicas.iter().filter(|node| known.waits_at_damage(**node)).count();
-                waiting > 0 && replicas.len() - waiting < known.most_insync()
+                waiting > 0 && replicas.len() - waiting < known.needed_insync()
             }),
         )
     }
@@ -104,6 +104,8 @@ mod tests {
     use trial_model::{
         disk::{FileKind, FileName},
         event::{Event, GroupState},
+        protocol::ErrorCode,
+        units::LeaderEpoch,
     };
 
     use super::{Acks, Offset};
@@ -199,8 +201,11 @@ mod tests {
 
     /// The topic may also have been created on demand, with `min.insync.replicas=1`.
     #[test]
-    fn a_write_may_wait_for_the_largest_minimum_that_its_topic_may_have() {
-        for (most, unsettled) in [(2, 0), (1, 1)] {
+    fn a_write_may_wait_for_a_larger_minimum_only_after_a_refusal() {
+        let refused = Some(ErrorCode::NotEnoughReplicas);
+        for (most, answers, unsettled) in
+            [(2, &[refused][..], 0), (1, &[refused], 1), (2, &[], 1), (2, &[refused, None], 1)]
+        {
             let mut bench = Bench::with("writes_complete", |it| {
                 (it.topic_defaults.min_insync, it.topic_defaults.most_insync) = (1, most)
             })
@@ -210,8 +215,15 @@ mod tests {
             let done =
                 Some(DamageDone { damage: Damage::ByteFlipped, records: Some((Offset(1), Offset(2))) });
             bench.world(WorldEvent::DiskDamaged { node: b(1), hit, done });
+            for &error in answers {
+                let (epoch, acks, isr) = (LeaderEpoch(2), Acks::All, set(&[1]));
+                bench.say(
+                    b(1),
+                    Event::ProduceAnswered { partition: P, epoch, acks, base: None, end: None, error, isr },
+                );
+            }
             bench.phase(Phase::Settle).send(P1, 0).wait(10);
-            assert_eq!(bench.unsettled().len(), unsettled, "{most}");
+            assert_eq!(bench.unsettled().len(), unsettled, "{most}, {answers:?}");
         }
     }
 

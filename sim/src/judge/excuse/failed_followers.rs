@@ -38,6 +38,6 @@ impl Scene<'_> {
     pub(super) fn lacks_failed_followers(&self, partition: &Partition) -> bool {
         let replicas = partition.truth.as_ref().map_or(&[][..], |state| &state.replicas);
         let failed = replicas.iter().filter(|node| self.has_failed_follower(partition, **node)).count();
-        failed > 0 && replicas.len() - failed < partition.most_insync()
+        failed > 0 && replicas.len() - failed < partition.needed_insync()
     }
 }

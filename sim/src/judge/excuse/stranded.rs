@@ -8,7 +8,8 @@ use crate::judge::{history::SendOutcome, scene::Scene, state::Partition};
 impl Scene<'_> {
     /// Whether a partition takes no records with `acks=all`, and Kafka will not mend that before the run ends.
     pub(crate) fn is_stranded(&self, partition: &Partition) -> bool {
-        let lacks_isr = || partition.truth.as_ref().is_some_and(|it| it.isr.len() < partition.most_insync());
+        let lacks_isr =
+            || partition.truth.as_ref().is_some_and(|it| it.isr.len() < partition.needed_insync());
         !partition.deleted
             && (self.grants(&removed_replicas::EXCUSE, partition.waits_for_removed_replica())
                 || self.grants(&late_eligible_leaders::EXCUSE, self.has_lost_last_candidate(partition))

@@ -43,6 +43,7 @@ use rustc_hash::FxHashMap;
 use trial_model::{
     disk::Dir,
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
+    protocol::produce::Acks,
     protocol::{ErrorCode, features::TRANSACTION_VERSION},
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeRole, Offset, TopicId, TopicPartition},
@@ -265,7 +266,8 @@ impl Cluster {
             None => {
                 let rules = self.rules_of(id.topic);
                 let at = self.partitions.len();
-                let mut partition = Partition::new(id, rules);
+                let mut partition = Partition::new(id, rules.clone());
+                partition.belongs_to(rules, self.is_internal(id.topic));
                 partition.deleted = self.names.is_deleted(id.topic);
                 self.partitions.push(partition);
                 self.index.insert(id, at as u32);
@@ -451,6 +453,11 @@ impl Cluster {
                 // The new leader's high watermark may commit markers again that an unclean election had lost.
                 self.note_transactions(now, *id);
             }
+            Event::ProduceAnswered { partition, acks: Acks::All, error, isr, .. } => {
+                if let Some(place) = self.place(*partition) {
+                    self.partitions[place].answers_write(isr.len(), *error);
+                }
+            }
             Event::IsrProposalForgotten { partition, partition_epoch, from, to } => {
                 self.partition_mut(*partition).forgets_proposal(node, *partition_epoch, &to.minus(from));
             }
@@ -471,9 +478,9 @@ impl Cluster {
             Event::TopicCreated { topic, name, at, .. }
                 if self.news(now, node, *at) && self.names.created(*topic, name.as_str()) =>
             {
-                let rules = self.rules_of(*topic);
+                let (rules, is_internal) = (self.rules_of(*topic), self.is_internal(*topic));
                 for partition in self.partitions.iter_mut().filter(|partition| partition.id.topic == *topic) {
-                    partition.rules = rules.clone();
+                    partition.belongs_to(rules.clone(), is_internal);
                 }
             }
             Event::TopicDeleted { topic, at, .. } if self.news(now, node, *at) => {

@@ -2,6 +2,7 @@
 
 use trial_model::{
     event::{Event, MovedReplicas, PartitionState, ReplicaRole, TruncateReason},
+    protocol::ErrorCode,
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
@@ -131,6 +132,8 @@ pub struct Partition {
     pub id: TopicPartition,
     /// The settings of its topic that matter for checks.
     pub rules: TopicRules,
+    /// How many replicas its leaders have shown that they need for `acks=all`. No event tells a topic's settings.
+    pub(super) shown_insync: usize,
     /// Whether its topic was deleted.
     pub deleted: bool,
     /// The newest state in the metadata.
@@ -232,6 +235,7 @@ impl Partition {
         Partition {
             id,
             rules,
+            shown_insync: 0,
             deleted: false,
             truth: None,
             truth_since: Instant::ZERO,
@@ -351,9 +355,31 @@ impl Partition {
         self.rules.min_insync.clamp(1, self.most_replicas())
     }
 
-    /// The same for the largest value that the topic may have. Only so many replicas are sure to accept writes.
+    /// The same for the largest value that the topic may have.
     pub fn most_insync(&self) -> usize {
         self.rules.most_insync.clamp(1, self.most_replicas())
+    }
+
+    /// How many replicas a write needs. Of several values that the topic may have, a larger one counts only after a refusal.
+    pub fn needed_insync(&self) -> usize {
+        self.shown_insync.max(self.min_insync()).min(self.most_insync())
+    }
+
+    /// A leader with an ISR of this size has answered a write with `acks=all`.
+    pub(super) fn answers_write(&mut self, isr: usize, error: Option<ErrorCode>) {
+        match error {
+            None => self.shown_insync = self.shown_insync.min(isr),
+            Some(ErrorCode::NotEnoughReplicas | ErrorCode::NotEnoughReplicasAfterAppend) => {
+                self.shown_insync = self.shown_insync.max(isr + 1);
+            }
+            Some(_) => {}
+        }
+    }
+
+    /// Its topic is known now. No event tells when a coordinator's write is refused.
+    pub(super) fn belongs_to(&mut self, rules: TopicRules, is_internal: bool) {
+        self.shown_insync = if is_internal { rules.most_insync } else { 0 };
+        self.rules = rules;
     }
 
     fn most_replicas(&self) -> usize {
