@@ -46,6 +46,8 @@ struct FilesMatchLogs {
     next_look: BTreeMap<NodeId, Instant>,
     /// The servers that have crashed, or whose disks were damaged.
     harmed: NodeSet,
+    /// The end of the metadata snapshot that each server has completed last.
+    last_snapshot: BTreeMap<NodeId, Offset>,
     late: BTreeMap<NodeId, LateSnapshot>,
 }
 
@@ -82,7 +84,7 @@ impl Inspect for FilesMatchLogs {
     fn inspect(&mut self, inside: Inside<'_>, found: &mut Found) {
         for event in inside.events {
             if let Event::SnapshotWritten { end, .. } = *event
-                && let Some(log_start) = metadata_log(inside.state).map(Log::start).filter(|it| end < *it)
+                && let Some(log_start) = self.last_snapshot.insert(inside.node, end).filter(|it| end < *it)
             {
                 self.late.insert(inside.node, LateSnapshot { end, log_start });
             }
@@ -123,14 +125,6 @@ impl Inspect for FilesMatchLogs {
                 .detailed(why)
                 .line(Label::File, file.to_string())
         });
-    }
-}
-
-fn metadata_log(server: &Node) -> Option<&Log> {
-    match server {
-        Node::Controller(controller) => Some(controller.quorum().log()),
-        Node::Broker(broker) => broker.quorum().map(|it| it.log()),
-        _ => None,
     }
 }
 
