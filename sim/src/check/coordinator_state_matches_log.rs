@@ -1,5 +1,7 @@
 //! Does the memory of a group or transaction coordinator match its log? (`WB-CoordReplay`)
 
+use std::collections::BTreeMap;
+
 use trial_model::{
     broker::Broker,
     event::{Event, EventKind},
@@ -10,9 +12,9 @@ use trial_model::{
     },
     log::markers::EndMarker,
     node::Node,
-    protocol::transactions::TransactionResult,
+    protocol::{NamedPartition, transactions::TransactionResult},
     replicated::Replicated,
-    units::{GroupId, ProducerId},
+    units::{GroupId, Offset, ProducerId},
 };
 
 use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
@@ -116,21 +118,18 @@ fn difference(log: &Groups, has: &Groups) -> (Option<GroupId>, String) {
 /// memory, or if the log is larger than 1 MiB.
 fn read_anew(broker: &Broker, coordinator: &Coordinator) -> Option<Groups> {
     let log = &broker.replica(coordinator.partition())?.log;
-    let mut groups = Groups::default();
+    let mut replay = Replay::default();
     let mut cached = log.cached().peekable();
     let begins = cached.peek().map_or(log.end(), |first| first.base_offset());
     if begins > log.start() || log.size() > 1 << 20 {
         return None;
     }
-    // Offsets of transactions, which count once the transaction is committed.
-    let mut pending: Vec<(ProducerId, GroupRecord)> = Vec::new();
     for batch in cached.take_while(|batch| batch.base_offset() < coordinator.applied()) {
         let producer = batch.header().producer.map(|stamp| stamp.id).filter(|_| batch.is_transactional());
         if let Some(producer) = producer.filter(|_| batch.is_control()) {
             let is_commit =
                 EndMarker::of(batch).is_some_and(|marker| marker.result == TransactionResult::Commit);
-            let ended = pending.extract_if(.., |(of, _)| *of == producer);
-            ended.filter(|_| is_commit).for_each(|(_, said)| groups.apply(batch.base_offset(), &said));
+            replay.end(producer, is_commit);
             continue;
         }
         for record in batch.decode_records().map_while(Result::ok) {
@@ -139,23 +138,50 @@ fn read_anew(broker: &Broker, coordinator: &Coordinator) -> Option<Groups> {
             }
             let said = record.key.as_deref().and_then(|key| GroupRecord::decode(key, record.value.as_ref()));
             match (said, producer) {
-                (Some(said), Some(producer)) => pending.push((producer, said)),
-                (Some(said), None) => groups.apply(record.offset, &said),
+                (Some(said), Some(producer)) => replay.pending.push((producer, record.offset, said)),
+                (Some(said), None) => replay.apply(record.offset, &said),
                 (None, _) => {}
             }
         }
     }
-    Some(groups)
+    Some(replay.groups)
+}
+
+/// The state of a log so far.
+#[derive(Default)]
+struct Replay {
+    groups: Groups,
+    /// Offsets of transactions, which count once the transaction is committed.
+    pending: Vec<(ProducerId, Offset, GroupRecord)>,
+    /// Where the log has the record that counts for each committed offset.
+    newest: BTreeMap<(GroupId, NamedPartition), Offset>,
+}
+
+impl Replay {
+    /// Of two offset commits, the later record counts, whichever marker comes first.
+    /// Kafka: `OffsetMetadataManager.replayEndTransactionMarker`.
+    fn apply(&mut self, at: Offset, record: &GroupRecord) {
+        if let GroupRecord::Offset { group, partition, .. } = record {
+            let newest = self.newest.entry((group.clone(), partition.clone())).or_default();
+            if at < *newest {
+                return;
+            }
+            *newest = at;
+        }
+        self.groups.apply(at, record);
+    }
+
+    fn end(&mut self, producer: ProducerId, is_commit: bool) {
+        let ended: Vec<_> = self.pending.extract_if(.., |it| it.0 == producer).collect();
+        ended.iter().filter(|_| is_commit).for_each(|(_, at, record)| self.apply(*at, record));
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use trial_model::{
-        config::BrokerConfig,
-        protocol::{NamedPartition, offsets::CommittedOffset},
-        record::codec::BatchBuilder,
-        time::Timestamp,
-        units::{LeaderEpoch, Offset},
+        config::BrokerConfig, protocol::offsets::CommittedOffset, record::codec::BatchBuilder,
+        time::Timestamp, units::LeaderEpoch,
     };
 
     use super::*;
@@ -188,6 +214,18 @@ mod tests {
             coordinator.load(&batch);
         }
         coordinator.committed().clone()
+    }
+
+    /// Two transactions commit the offsets 3 and 5, in this order. The marker of the first comes last.
+    #[test]
+    fn the_later_record_counts_unless_it_is_aborted() {
+        for (is_commit, offset) in [(true, 5), (false, 3)] {
+            let pending = vec![(ProducerId(1), Offset(0), record(3)), (ProducerId(2), Offset(1), record(5))];
+            let mut replay = Replay { pending, ..Replay::default() };
+            replay.end(ProducerId(2), is_commit);
+            replay.end(ProducerId(1), true);
+            assert_eq!(replay.groups, knows(&[record(offset)]));
+        }
     }
 
     #[test]
