@@ -174,6 +174,8 @@ struct PendingOffset {
     group: GroupId,
     partition: TopicPartition,
     offset: Offset,
+    /// The index of the first commit whose record is later in the log.
+    later: Option<usize>,
 }
 
 impl Groups {

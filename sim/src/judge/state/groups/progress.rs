@@ -211,8 +211,7 @@ impl Groups {
                 };
                 let is_translated =
                     by.is_none() && self.translated.contains(&(group.clone(), partition.partition, *offset));
-                let progress = self.of(group, *partition);
-                progress.commits.push(commit);
+                let progress = self.commit(group, *partition, commit, self.pending.len());
                 // The group has processed the records before a translated offset in another cluster.
                 match is_translated {
                     true if progress.processed.is_empty() => progress.began = Some(*offset),
@@ -225,17 +224,19 @@ impl Groups {
             }
             Event::OffsetPending { group, partition, offset, producer, .. } => {
                 let (producer, group, partition) = (*producer, group.clone(), *partition);
-                self.pending.push(PendingOffset { producer, group, partition, offset: *offset });
+                self.pending.push(PendingOffset { producer, group, partition, offset: *offset, later: None });
             }
             Event::PendingOffsetsEnded { group, producer, result } => {
-                let ended = |it: &mut PendingOffset| it.producer == *producer && it.group == *group;
-                let ended: Vec<PendingOffset> = self.pending.extract_if(.., ended).collect();
+                let ends = |it: &PendingOffset| it.producer == *producer && it.group == *group;
                 let coordinator = self.group(group).map_or(LeaderEpoch::default(), |it| it.coordinator.1);
-                for pending in ended.into_iter().filter(|_| *result == TransactionResult::Commit) {
-                    let (by, forgotten, doubtful, told) = (None, false, false, true);
-                    let offset = pending.offset;
-                    let commit = Commit { offset, by, at: now, coordinator, forgotten, doubtful, told };
-                    self.of(group, pending.partition).commits.push(commit);
+                while let Some(nth) = self.pending.iter().position(ends) {
+                    let pending = self.pending.remove(nth);
+                    if *result == TransactionResult::Commit {
+                        let (by, forgotten, doubtful, told) = (None, false, false, true);
+                        let offset = pending.offset;
+                        let commit = Commit { offset, by, at: now, coordinator, forgotten, doubtful, told };
+                        self.commit_pending(&pending, commit, nth);
+                    }
                 }
             }
             Event::OffsetForgotten { group, partition, .. } => {
@@ -251,7 +252,7 @@ impl Groups {
                     // The tombstone is not committed yet. The next coordinator may lack it.
                     told: false,
                 };
-                self.of(group, *partition).commits.push(commit);
+                self.commit(group, *partition, commit, self.pending.len());
             }
             Event::CommitSent { group, partition, offset, .. } => {
                 self.of(group, *partition).says(node, *offset);
@@ -371,6 +372,46 @@ impl Groups {
         self.of(group, partition).commits.push(commit);
     }
 
+    /// Adds a commit whose record is in the log after those of the first `behind` pending offsets.
+    fn commit(
+        &mut self,
+        group: &GroupId,
+        partition: TopicPartition,
+        commit: Commit,
+        behind: usize,
+    ) -> &mut GroupProgress {
+        let nth = self.of(group, partition).commits.len();
+        for earlier in &mut self.pending[..behind] {
+            if earlier.partition == partition && earlier.group == *group {
+                earlier.later.get_or_insert(nth);
+            }
+        }
+        let progress = self.of(group, partition);
+        progress.commits.push(commit);
+        progress
+    }
+
+    /// Adds the commit of a transaction. If the log has a later one, that counts, whichever marker comes first.
+    /// Kafka: `OffsetMetadataManager.replayEndTransactionMarker`.
+    fn commit_pending(&mut self, pending: &PendingOffset, commit: Commit, behind: usize) {
+        let progress = self.of(&pending.group, pending.partition);
+        let stands = |it: &Commit| it.told || it.coordinator == commit.coordinator;
+        let Some(nth) = pending.later.filter(|nth| progress.commits[*nth..].iter().any(stands)) else {
+            self.commit(&pending.group, pending.partition, commit, behind);
+            return;
+        };
+        // It is kept, because the next coordinator may lack the later record.
+        let Commit { at, coordinator, .. } = progress.commits[nth];
+        progress.commits.insert(nth, Commit { at, coordinator, told: false, ..commit });
+        for acked in progress.asked.iter_mut().map(|it| &mut it.1).chain([&mut progress.acked]) {
+            *acked += usize::from(*acked > nth);
+        }
+        let same = |it: &&mut PendingOffset| it.partition == pending.partition && it.group == pending.group;
+        for later in self.pending[behind..].iter_mut().filter(same).filter_map(|it| it.later.as_mut()) {
+            *later += usize::from(*later >= nth);
+        }
+    }
+
     fn of(&mut self, group: &GroupId, partition: TopicPartition) -> &mut GroupProgress {
         let Group { progress, places, .. } = self.mentioned(group, Instant::ZERO);
         let place = *places.entry(partition).or_insert_with(|| {
@@ -399,7 +440,80 @@ fn add(ranges: &mut Vec<(Offset, Offset)>, (from, to): (Offset, Offset)) {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::{
+        event::GroupState,
+        units::{ProducerEpoch, ProducerId},
+    };
+
     use super::*;
+    use crate::judge::testing::{Bench, C1, GROUP, P, b};
+
+    fn coordinated() -> Bench {
+        let mut bench = Bench::of("committed_offsets_are_kept");
+        bench.coordinates(1, 4).group(1, 4, GroupState::Stable, 5, &[C1]);
+        bench
+    }
+
+    fn pends(bench: &mut Bench, producer: u64, offset: u64) {
+        let (producer, epoch, offset) = (ProducerId(producer), ProducerEpoch(0), Offset(offset));
+        bench.say(b(1), Event::OffsetPending { group: GROUP.into(), partition: P, offset, producer, epoch });
+    }
+
+    /// The group's committed offset after the marker.
+    fn ends(bench: &mut Bench, producer: u64, result: TransactionResult) -> Option<u64> {
+        let producer = ProducerId(producer);
+        bench.say(b(1), Event::PendingOffsetsEnded { group: GROUP.into(), producer, result });
+        Some(bench.judge.cluster().groups.group(&GROUP.into())?.progress_in(P)?.committed()?.0)
+    }
+
+    #[test]
+    fn of_two_transactions_the_later_record_counts_unless_it_is_aborted() {
+        use TransactionResult::{Abort, Commit};
+        for (markers, offset) in
+            [([(1, Commit), (2, Commit)], 5), ([(2, Commit), (1, Commit)], 5), ([(2, Abort), (1, Commit)], 3)]
+        {
+            let mut bench = coordinated();
+            pends(&mut bench, 1, 3);
+            pends(&mut bench, 2, 5);
+            let last = markers.map(|(producer, result)| ends(&mut bench, producer, result))[1];
+            assert_eq!(last, Some(offset), "{markers:?}");
+        }
+    }
+
+    #[test]
+    fn a_later_commit_replaces_a_pending_one_unless_it_may_be_lost() {
+        for (is_acked, fails_over, offset) in [(false, false, 5), (true, true, 5), (false, true, 3)] {
+            let mut bench = coordinated();
+            pends(&mut bench, 1, 3);
+            bench.accepts(1, 4, C1, 5, 5);
+            if is_acked {
+                bench.commit_acked(C1, 5);
+            }
+            if fails_over {
+                bench.coordinates(2, 5).group(2, 5, GroupState::Stable, 5, &[C1]);
+            }
+            assert_eq!(
+                ends(&mut bench, 1, TransactionResult::Commit),
+                Some(offset),
+                "{is_acked} {fails_over}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_replaced_offset_returns_only_if_the_later_commit_may_be_lost() {
+        for is_acked in [false, true] {
+            let mut bench = coordinated();
+            pends(&mut bench, 1, 3);
+            bench.accepts(1, 4, C1, 5, 5);
+            if is_acked {
+                bench.commit_acked(C1, 5);
+            }
+            ends(&mut bench, 1, TransactionResult::Commit);
+            bench.coordinates(2, 5).committed_asked(C1).committed_told(C1, Some(3));
+            assert_eq!(bench.fired() > 0, is_acked);
+        }
+    }
 
     #[test]
     fn ranges_that_touch_are_joined() {

@@ -21,8 +21,8 @@ pub(super) struct Transactions {
     writers: Lookup<TopicPartition, (Offset, Option<Writer>)>,
     /// What each producer knows of its id and epoch, and whether it has begun a transaction.
     producers: BTreeMap<NodeId, (ProducerId, ProducerEpoch, bool)>,
-    /// The offsets of groups in open transactions.
-    pending: Vec<(GroupId, ProducerId, TopicPartition, Offset)>,
+    /// The partitions in which open transactions commit offsets of groups.
+    pending: Vec<(GroupId, ProducerId, TopicPartition)>,
 }
 
 /// A transactional id by its number, and how the transaction ends if the record is a marker.
@@ -60,7 +60,7 @@ impl States {
             Event::TransactionStateChanged { transactional_id, .. } => self.coordinated(transactional_id),
             Event::TransactionsLoaded { .. } | Event::TransactionsUnloaded { .. } => self.coordinators(),
             Event::OffsetPending { group, partition, offset, producer, .. } => {
-                self.transactions.pending.push((group.clone(), *producer, *partition, *offset));
+                self.transactions.pending.push((group.clone(), *producer, *partition));
                 self.number("pending", None, Some(*partition), Some(group), Some(offset.0));
             }
             Event::PendingOffsetsEnded { group, producer, result } => self.settled(group, *producer, *result),
@@ -169,12 +169,16 @@ impl States {
 
     /// A transaction with offsets of a group has ended.
     fn settled(&mut self, group: &GroupId, producer: ProducerId, result: TransactionResult) {
-        let its = |it: &mut (GroupId, ProducerId, TopicPartition, Offset)| it.0 == *group && it.1 == producer;
+        let its = |it: &mut (GroupId, ProducerId, TopicPartition)| it.0 == *group && it.1 == producer;
         let ended: Vec<_> = self.transactions.pending.extract_if(.., its).collect();
-        for (_, _, partition, offset) in ended {
+        for (_, _, partition) in ended {
             self.number("pending", None, Some(partition), Some(group), None);
             if result == TransactionResult::Commit {
-                self.number("committed", None, Some(partition), Some(group), Some(offset.0));
+                // A later commit may have replaced this one.
+                let progress = self.cluster.groups.group(group).and_then(|it| it.progress_in(partition));
+                let last = progress.and_then(|it| it.commits.last()).filter(|it| !it.forgotten);
+                let offset = last.map(|it| it.offset.0);
+                self.number("committed", None, Some(partition), Some(group), offset);
             }
         }
     }
