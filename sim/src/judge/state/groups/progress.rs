@@ -441,7 +441,7 @@ fn add(ranges: &mut Vec<(Offset, Offset)>, (from, to): (Offset, Offset)) {
 #[cfg(test)]
 mod tests {
     use trial_model::{
-        event::GroupState,
+        event::{ForgetReason, GroupState},
         units::{ProducerEpoch, ProducerId},
     };
 
@@ -497,6 +497,22 @@ mod tests {
                 Some(offset),
                 "{is_acked} {fails_over}"
             );
+        }
+    }
+
+    #[test]
+    fn a_later_tombstone_replaces_a_pending_offset_unless_it_may_be_lost() {
+        for fails_over in [false, true] {
+            let mut bench = coordinated();
+            pends(&mut bench, 1, 3);
+            let (group, partition, why) = (GROUP.into(), P, ForgetReason::Deleted);
+            bench.say(b(1), Event::OffsetForgotten { group, partition, why });
+            if fails_over {
+                bench.coordinates(2, 5).group(2, 5, GroupState::Stable, 5, &[C1]);
+            }
+            ends(&mut bench, 1, TransactionResult::Commit);
+            let progress = bench.judge.cluster().groups.group(&GROUP.into()).unwrap().progress_in(P).unwrap();
+            assert_eq!(progress.commits.last().unwrap().forgotten, !fails_over);
         }
     }
 

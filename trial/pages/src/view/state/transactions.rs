@@ -194,3 +194,34 @@ impl States {
         self.number_of_id(fact, id, value);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use trial_model::{time::Instant, units::TopicId};
+    use trial_sim::{check::JudgeSetup, trace::names::RunNames};
+
+    use super::*;
+    use crate::view::lanes::Lanes;
+
+    #[test]
+    fn the_committed_offset_is_that_of_the_later_record() {
+        let (node, partition) = (NodeId::broker(1), TopicPartition::new(TopicId(2), 0));
+        let mut states =
+            States::new(&JudgeSetup::default(), RunNames::default(), Lanes::of_nodes(vec![node]));
+        let group = GroupId::from("billing");
+        for (producer, offset) in [(ProducerId(1), Offset(3)), (ProducerId(2), Offset(5))] {
+            let (group, epoch) = (group.clone(), ProducerEpoch(0));
+            states.event(
+                Instant::ZERO,
+                node,
+                &Event::OffsetPending { group, partition, offset, producer, epoch },
+            );
+        }
+        for producer in [ProducerId(2), ProducerId(1)] {
+            let (group, result) = (group.clone(), TransactionResult::Commit);
+            states.event(Instant::ZERO, node, &Event::PendingOffsetsEnded { group, producer, result });
+        }
+        let committed = states.series.0.iter().position(|it| it.fact == "committed").unwrap();
+        assert_eq!(states.values[committed] - 1, 5);
+    }
+}
