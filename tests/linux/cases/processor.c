@@ -1,4 +1,8 @@
 #include "case.h"
+#ifdef __x86_64__
+#include <asm/prctl.h>
+#endif
+#include <dlfcn.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/auxv.h>
@@ -10,16 +14,38 @@ CASE(first_argument_like_a_restart) {
   SHOW(syscall(SYS_umask, -4L)), SHOW(umask(0)), SHOW(getauxval(AT_PAGESZ));
 }
 
-/* Runs a command as on a kernel without syscall user dispatch. */
-PROGRAM(without_dispatch) {
+/* Runs a command for which a system call with this first argument fails. */
+static void run_without(int call, int request) {
   struct sock_filter filter[] = {
-      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),  BPF_JUMP(BPF_JMP | BPF_JEQ, SYS_prctl, 0, 3),
-      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 16), BPF_JUMP(BPF_JMP | BPF_JEQ, PR_SET_SYSCALL_USER_DISPATCH, 0, 1),
+      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),  BPF_JUMP(BPF_JMP | BPF_JEQ, call, 0, 3),
+      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 16), BPF_JUMP(BPF_JMP | BPF_JEQ, request, 0, 1),
       BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO | EINVAL), BPF_STMT(BPF_RET, SECCOMP_RET_ALLOW)};
   prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){6, filter});
-  if (prctl(PR_SET_SYSCALL_USER_DISPATCH, PR_SYS_DISPATCH_OFF, 0, 0, 0)) execvp(arguments[2], arguments + 2);
+  if (syscall(call, request, 0, 0, 0, 0)) execvp(arguments[2], arguments + 2);
   exit(1);
 }
+
+/* As on a kernel without syscall user dispatch. */
+PROGRAM(without_dispatch) { run_without(SYS_prctl, PR_SET_SYSCALL_USER_DISPATCH); }
+
+#ifdef __x86_64__
+/* As on a processor that cannot trap `cpuid`. */
+PROGRAM(without_cpuid_fault) { run_without(SYS_arch_prctl, ARCH_SET_CPUID); }
+
+/* Prints four values of C++'s `std::random_device` for each token. */
+PROGRAM(random_device) {
+  void *library = dlopen("libstdc++.so.6", RTLD_NOW);
+  void (*init)(void *, void *) =
+      dlsym(library, "_ZNSt13random_device7_M_initERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE");
+  unsigned (*next)(void *) = dlsym(library, "_ZNSt13random_device9_M_getvalEv");
+  for (char **token = arguments + 2; *token; token++) {
+    static long device[1024];
+    struct { char *text; size_t length, capacity[2]; } string = {*token, strlen(*token)};
+    init(device, &string);
+    for (int i = 0; i < 4; i++) printf("%u\n", next(device));
+  }
+}
+#endif
 
 static long counter[2] __attribute__((aligned(16)));
 

@@ -167,7 +167,7 @@ fn prepare_frame(real: &mut Frame) -> bool {
     STACK.load(Relaxed) != 0
 }
 
-fn write_code(at: u64, code: &[u8]) -> Answer {
+pub fn write_code(at: u64, code: &[u8]) -> Answer {
     let protect = |protection| {
         syscall!(mprotect, at / page_size() * page_size(), at % page_size() + code.len() as u64, protection)
     };

@@ -9,7 +9,7 @@
 //!
 //! - `user`: typed pointers into the program's memory.
 //! - `x86_64` or `aarch64`, as `arch`: registers, instructions, and the processor that the program sees.
-//! - `cpuid` and `direct_calls` on x86-64, `steps` on arm64: what only that processor needs.
+//! - `cpuid`, `rdrand` and `direct_calls` on x86-64, `steps` on arm64: what only that processor needs.
 //! - `runtime`, `kernel`: what a C library would give, and the real kernel.
 //! - `trapping`, `entry`: the ways into the loader.
 //! - `simulator`: the line to the simulator.
@@ -30,6 +30,8 @@ mod user;
 mod arch;
 #[cfg(target_arch = "x86_64")]
 mod cpuid;
+#[cfg(target_arch = "x86_64")]
+mod rdrand;
 #[cfg(target_arch = "aarch64")]
 mod steps;
 mod runtime;
@@ -94,6 +96,8 @@ struct Process {
     files: files::Files,
     /// What the program gets as random bytes.
     entropy: Random,
+    #[cfg(target_arch = "x86_64")]
+    rdrands: Random,
     /// The file that the process runs, as the program sees it.
     executable: Vec<u8>,
     /// What the auxiliary vector says about the processor.

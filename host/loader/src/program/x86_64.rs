@@ -10,6 +10,7 @@ use super::{
     Process,
     clocks::{self, Timespec},
     kernel::{Answer, EINVAL, EPERM, Stop, syscall},
+    rdrand,
     stalls::NextStep,
     user::{UserPtr, bytes_of},
 };
@@ -241,6 +242,9 @@ const ERR: usize = 19;
 
 const RED_ZONE: u64 = 128;
 
+const CARRY_FLAG: u64 = 1;
+/// Carry, parity, adjust, zero, sign and overflow.
+const STATUS_FLAGS: u64 = 0x8d5;
 const TRAP_FLAG: u64 = 1 << 8;
 const DIRECTION_FLAG: u64 = 1 << 10;
 const RESUME_FLAG: u64 = 1 << 16;
@@ -487,7 +491,7 @@ impl Process {
         Ok(0)
     }
 
-    /// Carries out the instruction at which the current thread has a fault, if it is `rdtsc`, `rdtscp` or `cpuid`.
+    /// Carries out the instruction at which the current thread has a fault, if it is `rdtsc`, `rdtscp`, `cpuid` or `rdrand`.
     pub fn emulate_instruction(&mut self) -> bool {
         let at = UserPtr::<[u8; 2]>::new(self.thread().context.registers[RIP]);
         let length = match at.read() {
@@ -496,6 +500,16 @@ impl Process {
                 let answer = self.cpu.answer(registers[RAX] as u32, registers[RCX] as u32, self.setup.cpus);
                 [registers[RAX], registers[RBX], registers[RCX], registers[RDX]] = answer.map(u64::from);
                 registers[RIP] += 2;
+                return true;
+            }
+            Ok([rdrand::HLT, 0xc7])
+                if let Some(number) = at.offset(2).read().ok().and_then(rdrand::register) =>
+            {
+                let value = self.rdrand();
+                let registers = &mut self.thread().context.registers;
+                registers[[RAX, RCX, RDX, RBX][usize::from(number)]] = value.into();
+                registers[FLAGS] = registers[FLAGS] & !STATUS_FLAGS | CARRY_FLAG;
+                registers[RIP] += 3;
                 return true;
             }
             Ok([0x0f, 0x31]) => 2,

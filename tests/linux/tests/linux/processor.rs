@@ -1,4 +1,4 @@
-//! The mechanisms that differ between processors: how a system call traps, and single steps.
+//! The mechanisms that differ between processors: how a system call traps, `rdrand`, and single steps.
 
 use std::process::Command;
 
@@ -22,6 +22,24 @@ fn seccomp_gives_the_same_run_as_syscall_user_dispatch() {
         let usual = trace(&mut Command::new("env"));
         assert_eq!(trace(Command::new(program("processor")).arg("without_dispatch")), usual, "{case}");
     }
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+fn the_seed_decides_the_random_device_of_cpp_even_if_cpuid_is_real() {
+    let (folder, program) = (Scratch::new(), program("processor"));
+    let tokens = [("default", true), ("rdrand", is_x86_feature_detected!("rdrand"))];
+    let tokens = Vec::from_iter(tokens.iter().filter(|it| it.1).map(|it| it.0));
+    let values = |seed| {
+        let mut command = Command::new(&program);
+        command.args(["without_cpuid_fault", in_loader(), "--seed", seed, &program, "random_device"]);
+        let it = command.args(&tokens).current_dir(&folder.0).output().unwrap();
+        assert!(it.status.success(), "{it:?}");
+        Vec::from_iter(String::from_utf8(it.stdout).unwrap().lines().map(str::to_owned))
+    };
+    assert_eq!(values("1"), values("1"));
+    let all = std::collections::BTreeSet::from_iter([values("1"), values("2")].concat());
+    assert_eq!(all.len(), 8 * tokens.len(), "{all:?}");
 }
 
 #[test]

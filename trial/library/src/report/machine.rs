@@ -101,7 +101,7 @@ pub fn likely_cause() -> &'static str {
     } else if this_cpu() == SIMULATED {
         "a program runs `rdrand` without asking `cpuid`, or reads a real file or directory that changes"
     } else {
-        "a program uses `rdrand`, as C++'s `random_device` does, and this CPU cannot hide it; or it reads a real file that changes"
+        "a program uses `rdrand`, as `random_device` of a static libstdc++ does, and this CPU cannot hide it; or it reads a real file that changes"
     }
 }
 

@@ -237,6 +237,8 @@ impl Process {
         }
         if flags & MAP_ANONYMOUS == 0 {
             let path = self.descriptor_path(descriptor as i32).unwrap_or_default();
+            #[cfg(target_arch = "x86_64")]
+            self.trap_rdrand(&path, at, size);
             self.memory.label(at, size, &Origin::File(path.into()));
         }
         self.after_unmapping();
