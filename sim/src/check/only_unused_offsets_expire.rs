@@ -38,8 +38,10 @@ impl Check for OnlyUnusedOffsetsExpire {
         let groups = &scene.cluster.groups;
         let Some(group) = groups.group(id).filter(|it| it.coordinator.2 == scene.node) else { return };
 
+        let is_empty = group.unseen_state == Some((scene.node, GroupState::Empty));
         let reader = groups.holders(id, *partition).find(|it| {
-            group.state == GroupState::Stable
+            !is_empty
+                && group.state == GroupState::Stable
                 && it.generation == group.generation
                 && group.members.contains(&it.member)
         });
@@ -72,11 +74,13 @@ impl Check for OnlyUnusedOffsetsExpire {
 
 #[cfg(test)]
 mod tests {
+    use trial_model::event::BrokerState;
+
     use super::*;
     use crate::judge::testing::*;
 
     /// The offset expires so many seconds after its commit. It may after 60.
-    fn expires(seconds: u64, is_empty: bool) -> u64 {
+    fn expires(seconds: u64, is_empty: bool, restarts: bool) -> u64 {
         let mut bench =
             Bench::with(INFO.name, |setup| setup.patience.offsets_retention = Duration::from_secs(60))
                 .begun();
@@ -87,6 +91,11 @@ mod tests {
         );
         bench.group(1, 4, GroupState::Stable, 5, &[C1]).owns(C1, 5, &[P]);
         bench.commit_sent(C1, 3).accepts(1, 4, C1, 5, 3).commit_acked(C1, 3);
+        if restarts {
+            bench.crash(b(1)).start(b(1));
+            bench.say(b(1), Event::BrokerStateChanged { state: BrokerState::Starting });
+            bench.coordinates(1, 4).group(1, 4, GroupState::Stable, 5, &[C1]);
+        }
         if is_empty {
             bench.group(1, 4, GroupState::Empty, 6, &[]);
         }
@@ -99,6 +108,10 @@ mod tests {
 
     #[test]
     fn an_offset_expires_only_when_it_is_old_and_unused() {
-        assert_eq!([expires(61, true), expires(30, true), expires(61, false)], [0, 1, 1]);
+        for restarts in [false, true] {
+            let cases = [(61, true), (30, true), (61, false)];
+            let fired = cases.map(|(seconds, is_empty)| expires(seconds, is_empty, restarts));
+            assert_eq!(fired, [0, 1, 1], "restarts: {restarts}");
+        }
     }
 }

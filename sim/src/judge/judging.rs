@@ -186,6 +186,7 @@ impl Judge {
         self.events += 1;
         self.cluster.groups.note_downgrade(event);
         if self.cluster.is_unseen_group_state(node, event) && !self.setup.has_zookeeper() {
+            self.cluster.groups.note_unseen(node, event);
             return;
         }
         self.history.look_for_late_ends(&self.cluster.transactions, event);

@@ -39,6 +39,8 @@ pub struct Group {
     pub coordinator: (TopicPartition, LeaderEpoch, NodeId),
     /// The group's state.
     pub state: GroupState,
+    /// A later state that a coordinator has reported before its registration.
+    pub(crate) unseen_state: Option<(NodeId, GroupState)>,
     /// Its generation, or the group epoch of a modern group.
     pub generation: i32,
     /// The generation in which its coordinator found it.
@@ -291,6 +293,15 @@ impl Groups {
         }
     }
 
+    /// Takes an event of an unregistered coordinator, which is not applied.
+    pub(in crate::judge) fn note_unseen(&mut self, node: NodeId, event: &Event) {
+        if let Event::GroupStateChanged { group, state, .. } = event
+            && let Some(group) = self.group_mut(group)
+        {
+            group.unseen_state = Some((node, *state));
+        }
+    }
+
     /// Processes an event about groups.
     pub fn apply(&mut self, now: Instant, node: NodeId, event: &Event) {
         match event {
@@ -424,6 +435,7 @@ impl Groups {
             _ => {}
         }
         group.state = *state;
+        group.unseen_state = None;
         group.generation = *generation;
         group.members.clone_from(members);
         group.since = now;
@@ -527,6 +539,7 @@ impl Group {
 fn new_group(id: GroupId, now: Instant) -> Group {
     Group {
         id,
+        unseen_state: None,
         coordinator: (TopicPartition::default(), LeaderEpoch(0), NodeId::default()),
         state: GroupState::Empty,
         generation: 0,
