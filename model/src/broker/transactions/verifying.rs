@@ -60,8 +60,8 @@ pub struct Verifying {
     asked: Vec<(usize, NamedPartition)>,
 }
 
-/// A batch to verify: its place in the request, its partition's replica, and its producer.
-type BatchToVerify = (usize, Slot, ProducerStamp);
+/// A batch to verify: its place in the request, its partition's replica if that is here, and its producer.
+type BatchToVerify = (usize, Option<Slot>, ProducerStamp);
 
 impl Broker {
     /// Verifies the transaction of a produce request. Returns the request if nothing has to be verified; otherwise
@@ -129,12 +129,13 @@ impl Broker {
             return self.continue_verified(now, verifying, effects);
         }
         let (mut producer, museum) = (None, self.museum());
+        let mut led_elsewhere = Vec::new();
         for (at, slot, stamp) in batches {
-            let Some(replica) = self.replicas.get_mut(slot) else { continue };
-            // A replica that does not lead refuses the batch when it is to be appended.
-            if replica.partition.leader().is_none() {
+            let replica = slot.and_then(|slot| self.replicas.get_mut(slot));
+            let Some(replica) = replica.filter(|it| it.partition.leader().is_some()) else {
+                led_elsewhere.push(at);
                 continue;
-            }
+            };
             let producers = replica.partition.log.producers_mut();
             // BUG(tv2-verification-races-completion, KAFKA-18575): takes a transaction that still waits for its
             // marker for this one, and does not add the partition to this one.
@@ -153,6 +154,10 @@ impl Broker {
         let Some((producer, epoch)) = producer else {
             return self.continue_verified(now, verifying, effects);
         };
+        // The broker may lead these partitions when the response comes, but their batches are not verified.
+        for at in led_elsewhere {
+            verifying.permissions.0[at] = Err(ErrorCode::NotLeaderOrFollower);
+        }
         let coordinator =
             self.transaction_partition(&id).and_then(|it| self.metadata.image.partition(it)?.leader);
         let partitions = verifying.asked.iter().map(|(_, partition)| partition.clone()).collect();
@@ -167,8 +172,7 @@ impl Broker {
         self.send_or_hold(now, Unsent { coordinator, number, transaction }, effects);
     }
 
-    /// The transaction of a request, the number of its batches, and its transactional batches for partitions with a
-    /// replica here.
+    /// The transaction of a request, the number of its batches, and its transactional batches for known partitions.
     fn batches_to_verify(
         &self,
         request: &TransactionalRequest,
@@ -179,7 +183,7 @@ impl Broker {
                 let batches = request.partitions.iter().enumerate().filter_map(|(at, it)| {
                     let stamp = it.batch.header().producer.filter(|_| it.batch.is_transactional())?;
                     let (_, slot) = self.resolve(&it.partition).ok()?;
-                    Some((at, slot?, stamp))
+                    Some((at, slot, stamp))
                 });
                 let (id, count) = (transaction.transactional_id.clone(), request.partitions.len());
                 Some((id, transaction.version, count, batches.collect()))
@@ -189,7 +193,7 @@ impl Broker {
                 let slot = self.replicas.find(partition)?;
                 let (id, epoch) = (request.producer, request.epoch);
                 let stamp = ProducerStamp { id, epoch, base_sequence: Sequence::NONE };
-                let batches = alloc::vec![(0, slot, stamp)];
+                let batches = alloc::vec![(0, Some(slot), stamp)];
                 Some((request.transactional_id.clone(), request.version, 1, batches))
             }
         }
