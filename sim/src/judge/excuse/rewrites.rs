@@ -12,7 +12,7 @@ use trial_model::{
 use super::{Excuse, misread_epochs, trusted_restarts, unregistered_leaders};
 use crate::judge::{
     scene::Scene,
-    state::{Cluster, CommittedLoss, Partition, Replica},
+    state::{Cluster, CommittedLoss, Lookup, Partition, Replica},
 };
 
 /// What restarts that the controller has not heeded have done to a partition.
@@ -21,6 +21,8 @@ pub(crate) struct UnheededRestarts {
     /// The brokers on ZooKeeper that have stayed in the ISR although they lost records.
     pub(super) trusted: NodeSet,
     rewrites: Vec<Rewrite>,
+    /// Each epoch in which an unregistered coordinator has written, and the end of those records. No event shows that it leads.
+    unregistered: Lookup<(NodeId, LeaderEpoch), Offset>,
     has_needed_lost_epochs: bool,
     /// When leaders have begun that may lack committed records for one of these reasons.
     leaders: Vec<(Instant, NodeId, &'static Excuse)>,
@@ -49,12 +51,13 @@ impl Cluster {
     #[inline]
     pub(in crate::judge) fn note_rewrites(&mut self, now: Instant, node: NodeId, event: &Event) {
         match *event {
-            Event::Appended { partition, role: ReplicaRole::Leader, base, epoch, .. }
+            Event::Appended { partition, role: ReplicaRole::Leader, base, end, epoch, .. }
                 if self.writes_unregistered(node, partition) =>
             {
                 let partition = self.partition_mut(partition);
                 partition.begins(node, base);
                 partition.resumes(node, epoch, base, &unregistered_leaders::EXCUSE);
+                partition.restarts.unregistered.insert((node, epoch), end);
             }
             Event::LeaderStarted { partition, epoch, log_end, .. } => {
                 let partition = self.partition_mut(partition);
@@ -89,7 +92,8 @@ impl Partition {
     /// A restarted broker leads in `epoch`, with a log that ends at `from`.
     fn resumes(&mut self, node: NodeId, epoch: LeaderEpoch, from: Offset, excuse: &'static Excuse) {
         let Some(own) = self.replica(node).filter(|it| it.lacks_lost_records()) else { return };
-        let has_led = self.leaderships.iter().any(|it| (it.node, it.epoch) == (node, epoch));
+        let has_led = self.leaderships.iter().any(|it| (it.node, it.epoch) == (node, epoch))
+            || self.restarts.unregistered.get(&(node, epoch)).is_some_and(|end| from < *end);
         let others = || self.replicas.iter().filter(|it| it.node != node);
         let ends = others().filter(|it| it.epoch <= epoch).map(|it| it.end);
         let to = ends.chain(own.lost_to).fold(self.committed_log.end, Offset::max);

@@ -95,6 +95,22 @@ mod tests {
         }
     }
 
+    /// Broker 2 is elected while it starts, so it never reports that it leads.
+    #[test]
+    fn it_may_also_have_written_the_first_record_before_it_registered() {
+        for (registers, fired) in [(false, 0), (true, 1)] {
+            let mut bench = Bench::of("epoch_and_offset_name_one_record").begun();
+            bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]);
+            bench.stop(b(2), Stop::PowerLoss).start(b(2)).recovered(2, 1, Some(7));
+            bench.elect(2, 2, &[2, 3]).append(b(2), Leader, 1, 2, 8);
+            bench.stop(b(2), Stop::PowerLoss).start(b(2)).recovered(2, 1, Some(7));
+            if registers {
+                bench.receives_broker_epoch(2);
+            }
+            assert_eq!(bench.append(b(2), Leader, 1, 2, 9).fired(), fired, "{registers}");
+        }
+    }
+
     #[test]
     fn a_registered_coordinator_may_do_so_until_it_runs() {
         for (state, fired) in [(BrokerState::Starting, 0), (BrokerState::Running, 1)] {
