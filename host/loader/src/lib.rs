@@ -10,6 +10,8 @@ extern crate alloc;
 
 #[cfg_attr(loader, allow(dead_code, reason = "the simulator uses the rest"))]
 pub mod abi;
+#[cfg(any(loader, test))]
+mod computing;
 pub mod line;
 #[cfg(loader)]
 mod program;

@@ -1,11 +1,15 @@
 //! The ways into the loader: its start, and the handlers of real signals. Each borrows the one [`Process`].
 
-use core::cell::{RefCell, UnsafeCell};
+use core::{
+    cell::{RefCell, UnsafeCell},
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
+};
 
 use super::{
     Process,
     arch::{self, Frame, STUBS},
     calls,
+    clocks::SECOND,
     kernel::syscall,
     runtime::{self, LOADER, LOADER_SIZE},
     simulator,
@@ -18,7 +22,7 @@ use crate::{
 };
 
 /// How often in a second of CPU time the real timer looks at the program.
-pub const TICKS_PER_SECOND: u64 = 100;
+const TICKS_PER_SECOND: u64 = 100;
 
 struct Only(UnsafeCell<RefCell<Option<Process>>>);
 
@@ -164,10 +168,20 @@ extern "C" fn on_fault(signal: i32, info: &[u64; 16], frame: &mut Frame) {
     });
 }
 
+/// The real CPU time since the last call, in nanoseconds. A child of `fork` begins at zero.
+fn cpu_time_of_tick() -> u64 {
+    static LAST: AtomicU64 = AtomicU64::new(0);
+    let mut time = [0_u64; 2];
+    let _ = syscall!(clock_gettime, CLOCK_THREAD_CPUTIME_ID, &mut time);
+    let now = time[0] * SECOND + time[1];
+    now.saturating_sub(LAST.swap(now, Relaxed))
+}
+
 /// Looks for a loop that waits, and ends a process that takes too much or whose simulator is gone. When it comes differs
 /// between runs, so it changes nothing that the program can see.
 extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
     super::process::limits::note_tick();
+    let cpu_time = cpu_time_of_tick();
     if frame.address() >= VDSO || STUBS.contains(&frame.address()) {
         return;
     }
@@ -179,13 +193,13 @@ extern "C" fn on_tick(_: i32, _: &[u64; 16], frame: &mut Frame) {
         if process.stalls.is_stepping {
             return;
         }
-        process.line.busy_ticks += 1;
+        let ahead = process.line.computing.tick(cpu_time, process.clock.now);
         if process.spins.tick(frame).is_multiple_of(TICKS_PER_SECOND / 10) {
             simulator::end_if_alone();
             process.end_if_too_large();
             process.offer_halt(frame);
         }
-        if process.line.busy_ticks > process.setup.patience.max(1).saturating_mul(TICKS_PER_SECOND) {
+        if ahead > process.setup.patience.max(1).saturating_mul(SECOND) {
             process.switch(frame, false, |it| {
                 if !it.yields_to_stalled() {
                     it.give_up(Trouble::NeverRests { addresses: it.spins.samples.into() })

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     abi::threads::POLLHUP,
+    computing::Computing,
     line::{Field, Message, NEVER, PACKET_SIZE, Reply, Trouble, Turn, first_frame},
 };
 
@@ -24,8 +25,8 @@ pub struct Line {
     pub process_count: Option<u64>,
     /// Whether another process of the machine may have news from this turn.
     pub touched: bool,
-    /// The ticks of CPU time since the process last waited or sent a message, less the simulated time.
-    pub busy_ticks: u64,
+    /// Since the process last waited or sent a message.
+    pub computing: Computing,
     has_sent_in_turn: bool,
     /// Whether the simulator looks at each call of this turn that sends a message.
     is_watched: bool,
@@ -108,6 +109,7 @@ impl Line {
                 self.received.drain(..length);
                 return value;
             }
+            super::process::limits::note_blocking();
             match syscall!(read, line(), &mut self.packet[..], PACKET_SIZE) {
                 Ok(length @ 1..) => self.received.extend_from_slice(&self.packet[..length as usize]),
                 _ => end(),
@@ -147,23 +149,14 @@ impl Process {
             self.end_if_too_large();
         }
         self.tell_of_wait_for_input();
-        self.carry_over_ticks(until);
+        if until > self.clock.now || self.line.has_sent_in_turn || self.line.touched {
+            self.line.computing = Computing::default();
+        }
         let touched = core::mem::take(&mut self.line.touched);
         self.line.tell(Message::Rest { now: self.clock.now, until, touched });
         self.line.flush(None);
         let turn = self.receive_turn();
         self.begin_turn(turn);
-    }
-
-    /// An endless loop also ends its turns, if it reads a clock or collects garbage. But a loop that only waits for the
-    /// clock is faster than real time, and so gathers no ticks.
-    fn carry_over_ticks(&mut self, until: u64) {
-        const TICK: u64 = super::clocks::SECOND / super::entry::TICKS_PER_SECOND;
-        let (line, clock) = (&mut self.line, &self.clock);
-        line.busy_ticks = match until > clock.now || line.has_sent_in_turn || line.touched {
-            true => 0,
-            false => line.busy_ticks.saturating_sub(clock.now / TICK - clock.turn_began / TICK),
-        };
     }
 
     /// In a watched turn, lets the simulator look at the current call.

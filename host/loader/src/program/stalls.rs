@@ -212,7 +212,7 @@ impl Process {
     pub fn yields_to_stalled(&mut self) -> bool {
         let Some(stalled) = self.threads.iter().position(|it| it.stall.until > 0) else { return false };
         self.threads[stalled].stall = ThreadStall::default();
-        (self.current, self.line.busy_ticks, self.stalls.are_refused) = (stalled, 0, true);
+        (self.current, self.line.computing, self.stalls.are_refused) = (stalled, Default::default(), true);
         true
     }
 }

@@ -108,6 +108,14 @@ pub fn note_tick() {
     IS_FAR_FROM_LIMIT.store(false, Relaxed);
 }
 
+/// A process that blocks within 4 ms can miss every tick: see `computing`. So each sixteenth time counts as one.
+pub fn note_blocking() {
+    static TIMES: AtomicU64 = AtomicU64::new(0);
+    if TIMES.fetch_add(1, Relaxed).is_multiple_of(16) {
+        note_tick();
+    }
+}
+
 pub fn may_exceed_memory() -> bool {
     !IS_FAR_FROM_LIMIT.load(Relaxed)
 }
