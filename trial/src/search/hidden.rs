@@ -90,13 +90,19 @@ impl HiddenKinds {
 
 #[cfg(test)]
 mod tests {
-    use std::{sync::Arc, time::Duration};
+    use std::{
+        sync::{Arc, LazyLock},
+        time::Duration,
+    };
 
     use super::*;
     use crate::{
+        scenario::file::Scenario,
         search::bucket::Signature,
         search::fuzz::{DrawOptions, Failure, draw},
     };
+
+    static SCENARIO: LazyLock<Arc<Scenario>> = LazyLock::new(|| Arc::new(draw(1, DrawOptions::default())));
 
     /// A run that fails first as `first`, and later because of `behind`.
     fn run(index: u64, first: Option<&str>, behind: Option<&str>) -> FinishedRun {
@@ -113,7 +119,7 @@ mod tests {
             index,
             seed: index,
             by: "",
-            scenario: Arc::new(draw(1, DrawOptions::default())),
+            scenario: Arc::clone(&SCENARIO),
             steps: 0,
             simulated: Duration::ZERO,
             took: Duration::ZERO,
