@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::{Facts, Figures, facts::Severity, victims::mismatch};
+use super::{Facts, Figures, OTHER_SEEDS, facts::Severity, victims::mismatch};
 
 /// What Kafka says to a run of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -76,8 +76,8 @@ pub(super) struct ModelRuns {
     pub others: Vec<Facts>,
     /// Runs the next seed.
     pub more: Box<dyn Iterator<Item = Facts>>,
-    /// Repeats the first run with the settings that Kafka gets, if these are others.
-    pub with_settings_of_kafka: Option<Box<dyn Fn() -> Facts>>,
+    /// Repeats a run with the settings that Kafka gets, if these are others. The first run is number 0.
+    pub with_settings_of_kafka: Option<Box<dyn Fn(u64) -> Facts>>,
 }
 
 /// The findings of at least this severity that only `one` has, the gravest first.
@@ -170,9 +170,16 @@ impl ModelRuns {
     /// Whether the model has all that it lacked once it gets Kafka's settings.
     fn is_explained_by_settings(&mut self, kafka: &Facts) -> bool {
         let Some(run) = &self.with_settings_of_kafka else { return false };
-        self.others.push(run());
-        let is_explained = self.unexplained(kafka).is_empty();
-        self.others.pop();
+        let own = self.others.len();
+        let mut is_explained = false;
+        for nth in 0..=OTHER_SEEDS {
+            self.others.push(run(nth));
+            is_explained = self.unexplained(kafka).is_empty();
+            if is_explained {
+                break;
+            }
+        }
+        self.others.truncate(own);
         is_explained
     }
 

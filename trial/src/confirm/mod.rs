@@ -132,7 +132,8 @@ impl Staged {
         });
         let with_settings_of_kafka = staging::with_settings_of_kafka(&placed).map(|scenario| {
             let blind = blind.clone();
-            Box::new(move || watched(&scenario, seed, None, &blind).0) as Box<dyn Fn() -> Facts>
+            Box::new(move |nth| watched(&scenario, seed, (nth > 0).then_some(nth), &blind).0)
+                as Box<dyn Fn(u64) -> Facts>
         });
         let more = (1..=OTHER_SEEDS).map(move |nth| watched(&placed, seed, Some(nth), &blind).0);
         Staged {

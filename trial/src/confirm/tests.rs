@@ -167,3 +167,17 @@ fn a_difference_that_comes_from_a_key_of_the_model_is_not_held_against_kafka() {
     staged.model.with_settings_of_kafka = None;
     assert_eq!(staged.compare(&kafka).answer, Answer::Parts);
 }
+
+#[test]
+fn the_settings_of_kafka_get_as_many_seeds_as_those_of_the_scenario() {
+    let text = include_str!(
+        "../../../scenarios/regressions/static-leader-learns-of-a-partition-before-its-assignment.scenario.json"
+    );
+    let mut staged = Staged::of(&serde_json::from_str(text).unwrap(), 0x9ca9_95f7_d6ad_9610, "4.3.1");
+    // Small segments make commits slower, and a group falls behind. Kafka has larger ones, and this latency.
+    let mut kafka = staged.model.first.clone();
+    kafka.figures.insert(Figure::EndToEndP50, 128_000_000);
+    staged.model.more = Box::new(std::iter::empty());
+    let because = staged.compare(&kafka).because.unwrap();
+    assert_eq!(because, "p50 end-to-end latency: with the settings that Kafka can have, the model agrees");
+}
