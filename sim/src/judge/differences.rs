@@ -85,6 +85,19 @@ pub const DIFFERENCES: &[Difference] = &[
         },
     },
     Difference {
+        name: "early_followers",
+        case: "a new leader gets writes, and a latency is close to its limit",
+        kafka: "Kafka's followers may fetch too early, and then wait for `replica.fetch.backoff.ms`",
+        shows: |scenario, scene| {
+            let touched = &scene.history.touched;
+            touched.earliest_write.zip(touched.headroom).is_some_and(|((age, node), headroom)| {
+                let config = broker_config(&scenario.topology, node);
+                // After its back-off, a fetcher may be waiting for records of its other partitions.
+                age + headroom < config.replica_fetch_backoff_ms + config.replica_fetch_wait_max_ms
+            })
+        },
+    },
+    Difference {
         name: "late_completions",
         case: "a fault hits an idle coordinator just after a transaction",
         kafka: "on Kafka the transaction may not be complete yet",
@@ -185,6 +198,10 @@ pub(super) struct Touched {
     youngest_completion: Option<(Duration, NodeId)>,
     /// The least age of a replicated log with records at a fault, and its leader.
     youngest_log: Option<(Duration, NodeId)>,
+    /// The least time from the start of a leader with followers to a write, and that leader.
+    earliest_write: Option<(Duration, NodeId)>,
+    /// The least time by which a latency has stayed below a required limit.
+    pub(super) headroom: Option<Duration>,
     has_interrupted_flush: bool,
     has_change_at_resignation: bool,
     has_fenced_running: bool,
@@ -205,11 +222,15 @@ impl Touched {
             Event::Appended { partition, role: ReplicaRole::Leader, .. } if partition.is_metadata() => {
                 self.appended = Some(now);
             }
-            Event::Appended { role: ReplicaRole::Leader, .. } | Event::ReadServed { .. }
-                if !self.completed.is_empty() =>
-            {
+            Event::Appended { partition, role: ReplicaRole::Leader, .. } => {
                 self.completed.retain(|it| it.0 != node);
+                let age = cluster.partition(partition).and_then(|it| {
+                    it.truth.as_ref().filter(|state| state.isr.len() > 1)?;
+                    Some((now.since(it.leaderships.last()?.at), node))
+                });
+                self.earliest_write = age.into_iter().chain(self.earliest_write).min();
             }
+            Event::ReadServed { .. } => self.completed.retain(|it| it.0 != node),
             Event::TransactionStateChanged {
                 by,
                 state: TransactionState::CompleteCommit | TransactionState::CompleteAbort,

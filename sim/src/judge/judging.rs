@@ -449,6 +449,8 @@ impl Judge {
         if is_on(no_excuse::INFO.name) {
             self.against.extend(no_excuse::beside(&self.against, excused));
         }
+        let required = self.setup.required.iter().filter(|it| is_on(it.info().name));
+        self.history.touched.headroom = required.filter_map(|it| it.headroom(run)).min();
         self.clients = Some((clients, lost));
     }
 

@@ -1,10 +1,12 @@
 //! Do consumer groups keep up with the producers?
 
+use std::time::Duration;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
-use super::{Outcome, Requirement, SLOW, about, absent, declare};
+use super::{Outcome, Requirement, SLOW, about, absent, below, declare};
 use crate::{
     judge::{
         findings::Finding,
@@ -84,6 +86,12 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
     let Requirement::Lag(limits) = it else { return None };
     compare(limits, run, &|it, _| limits.group.as_ref().is_none_or(|group| it.group == *group))
         .or_else(|| absent(Finding::NoGroupForLag, limits.group.as_deref(), run))
+}
+
+pub(super) fn headroom(limits: &LagLimits, run: Outcome<'_>) -> Option<Duration> {
+    let is_meant = |it: &&GroupTotal| limits.group.as_ref().is_none_or(|group| it.group == *group);
+    let all = run.clients.groups.iter().filter(is_meant);
+    all.filter_map(|it| below(it.waits?, [limits.median, limits.p99, limits.longest])).min()
 }
 
 fn compare(

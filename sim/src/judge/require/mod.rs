@@ -37,7 +37,7 @@ use crate::judge::{
     found::{Label, Violation},
     ledger::Ledger,
     scene::{CheckInfo, Declared, Scene},
-    totals::{Accounts, ClientTotals, Examples},
+    totals::{Accounts, ClientTotals, Examples, Waits},
 };
 use crate::{
     scenario::{
@@ -175,6 +175,23 @@ fn of_client(rule: Declared, run: Outcome<'_>) -> Option<Violation> {
             .find(|it| it.requirement == rule.info.name && !it.uncertain)?
             .violation(rule.findings[0]),
     )
+}
+
+impl Requirement {
+    /// The least time by which a latency has stayed below one of its limits.
+    pub(crate) fn headroom(&self, run: Outcome<'_>) -> Option<Duration> {
+        match self {
+            Requirement::Wait(limits) => wait::headroom(limits, run),
+            Requirement::Lag(limits) => lag::headroom(limits, run),
+            _ => None,
+        }
+    }
+}
+
+/// The least distance from p50, p99 and max up to their limits. An exceeded limit has none.
+fn below(waits: Waits, limits: [Option<Span>; 3]) -> Option<Duration> {
+    let pairs = [waits.median, waits.p99, waits.longest].into_iter().zip(limits);
+    pairs.filter_map(|(took, limit)| limit?.0.checked_sub(Duration::from_nanos(took))).min()
 }
 
 impl Scenario {

@@ -1,10 +1,12 @@
 //! Do acknowledgements come in time?
 
+use std::time::Duration;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
-use super::{Outcome, Requirement, SLOW, about, declare};
+use super::{Outcome, Requirement, SLOW, about, below, declare};
 use crate::{
     judge::{
         findings::Finding,
@@ -127,6 +129,12 @@ pub(super) fn look(it: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Op
         let mut slowest = run.ledger.latencies(&it.client).filter(|it| it.nanos == waits.longest);
         Some(about(broken, run, slowest.find(|it| it.state.is_acknowledged()).and_then(|it| it.record)))
     })
+}
+
+pub(super) fn headroom(limits: &WaitLimits, run: Outcome<'_>) -> Option<Duration> {
+    let is_meant = |it: &&ProducerTotal| limits.client.as_ref().is_none_or(|client| it.client == *client);
+    let all = run.clients.producers.iter().filter(is_meant);
+    all.filter_map(|it| below(waits_of(run, it)?, [limits.median, limits.p99, limits.longest])).min()
 }
 
 /// In which way a producer's waits break the limits.
