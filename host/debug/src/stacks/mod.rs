@@ -162,7 +162,7 @@ impl<'a> Caller<'a> {
     }
 
     fn address_of(&self, symbol: &str) -> Option<u64> {
-        self.modules.export(&self.copy.view, symbol)
+        self.modules.symbol(&self.copy.view, symbol)
     }
 
     fn call(&mut self, symbol: &str, arguments: &[u64]) -> Option<u64> {

@@ -31,6 +31,8 @@ pub struct Module {
     unwind_tables: OnceCell<Option<[Section; 2]>>,
     /// The start, the size and the place of the name of each function.
     functions: OnceCell<Vec<(u64, u64, u32)>>,
+    /// The symbols that were looked up in `.symtab`.
+    locals: RefCell<BTreeMap<String, Option<u64>>>,
 }
 
 /// An address and the bytes there.
@@ -79,6 +81,13 @@ impl Modules {
         self.all(view).find_map(|(module, bias)| Some(module.export(symbol)?.wrapping_add(bias)))
     }
 
+    /// The address of a symbol, also of one that only `.symtab` has.
+    pub(super) fn symbol(&self, view: &ProcessView, symbol: &str) -> Option<u64> {
+        self.export(view, symbol).or_else(|| {
+            self.all(view).find_map(|(module, bias)| Some(module.local(symbol)?.wrapping_add(bias)))
+        })
+    }
+
     /// The frames at each address: several if functions were inlined. The loader and a runtime's unnamed functions have none.
     pub(super) fn frames(&self, view: &ProcessView, addresses: BTreeSet<u64>) -> BTreeMap<u64, Vec<Frame>> {
         let addresses = Vec::from_iter(addresses);
@@ -103,7 +112,13 @@ impl Module {
             false => Box::new(File::open(path).ok()?),
         };
         let (name, elf) = (path.rsplit('/').next()?.into(), ElfStream::open_stream(input).ok()?.into());
-        Some(Module { name, elf, unwind_tables: OnceCell::new(), functions: OnceCell::new() })
+        Some(Module {
+            name,
+            elf,
+            unwind_tables: OnceCell::new(),
+            functions: OnceCell::new(),
+            locals: RefCell::default(),
+        })
     }
 
     /// The first page of each loaded segment.
@@ -149,6 +164,18 @@ impl Module {
             None => symbols.iter().find(|it| names.get(it.st_name as usize).is_ok_and(|it| it == name))?,
         };
         (!symbol.is_undefined()).then_some(symbol.st_value)
+    }
+
+    fn local(&self, name: &str) -> Option<u64> {
+        *self.locals.borrow_mut().entry(name.into()).or_insert_with(|| {
+            let mut elf = self.elf.borrow_mut();
+            let (symbols, names) = elf.symbol_table().ok()??;
+            let is_wanted = |at| names.get_raw(at).is_ok_and(|it| it == name.as_bytes());
+            symbols
+                .iter()
+                .find(|it| !it.is_undefined() && is_wanted(it.st_name as usize))
+                .map(|it| it.st_value)
+        })
     }
 
     /// The addresses of all versions of these exported symbols, each with the index of its name.

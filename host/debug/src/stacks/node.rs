@@ -1,4 +1,4 @@
-//! The JavaScript frames of Node's threads, and its suspended async functions. They come from V8's exported functions.
+//! The JavaScript frames of Node's threads, and its suspended async functions. They come from V8's own functions.
 
 use trial_loader::{abi::process::AT_ENTRY, line::SCRATCH};
 use trial_programs::ProcessCopy;
@@ -14,7 +14,8 @@ pub const NODE: Runtime = Runtime {
 
 const CURRENT_ISOLATE: &str = "_ZN2v87Isolate13TryGetCurrentEv";
 const REQUEST_INTERRUPT: &str = "_ZN2v87Isolate16RequestInterruptEPFvPS0_PvES2_";
-const HANDLE_SCOPE: &str = "_ZN2v811HandleScopeC1EPNS_7IsolateE";
+const SEAL: &str = "_ZN2v815SealHandleScopeC1EPNS_7IsolateE";
+const END_SEAL: &str = "_ZN2v815SealHandleScopeD1Ev";
 const ALLOW_JAVASCRIPT: &str = "_ZN2v87Isolate29AllowJavascriptExecutionScopeC1EPS0_";
 const TRACING_CONTROLLER: &str = "_ZN2v88internal7tracing16TraceEventHelper20GetTracingControllerEv";
 const CURRENT_CONTEXT: &str = "_ZN2v87Isolate17GetCurrentContextEv";
@@ -76,6 +77,15 @@ fn switch_tracing_off(caller: &mut Caller<'_>) -> Option<u64> {
     caller.write(function, &[&[0x48, 0xb8][..], &controller.to_le_bytes(), &[0xc3]].concat())
 }
 
+/// The event loop seals its `HandleScope`, and Node 26 has the constructor of a new one only inline. The end of a seal restores
+/// the sealed level from its third word, and no scope has the level -1.
+fn allow_handles(caller: &mut Caller<'_>, isolate: u64) -> Option<u64> {
+    let seal = caller.put(&[0; 64])?;
+    caller.call(SEAL, &[seal, isolate])?;
+    caller.write(seal + 16, &(-1_i32).to_le_bytes())?;
+    caller.call(END_SEAL, &[seal])
+}
+
 struct V8<'a> {
     caller: Caller<'a>,
     isolate: u64,
@@ -97,10 +107,9 @@ impl<'a> V8<'a> {
         ])?;
         caller.patch(&[("uv_async_send", SUCCEED)]);
         switch_tracing_off(&mut caller);
-        for constructor in [HANDLE_SCOPE, ALLOW_JAVASCRIPT] {
-            let scope = caller.put(&[0; 64])?;
-            caller.call(constructor, &[scope, isolate])?;
-        }
+        allow_handles(&mut caller, isolate)?;
+        let scope = caller.put(&[0; 64])?;
+        caller.call(ALLOW_JAVASCRIPT, &[scope, isolate])?;
         let context = caller.call(CURRENT_CONTEXT, &[isolate]).filter(|it| *it != 0)?;
         Some(V8 { caller, isolate, context })
     }
