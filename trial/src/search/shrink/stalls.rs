@@ -2,6 +2,8 @@
 //!
 //! A run stays the same until its stalls end, so a bisection finds the last one that the failure needs. Without the earlier
 //! ones the threads have another order. So that stall is named by its place in the code, and tried at several times.
+//!
+//! Threads get to some places only after an earlier stall, such as the end of a wait for a lock. Then other random stalls are tried.
 
 use std::time::Duration;
 
@@ -16,24 +18,54 @@ use crate::scenario::{
 
 /// At how many times a stall is tried.
 const ATTEMPTS: u64 = 8;
+/// How many other series of random stalls are tried.
+const DRAWS: u64 = 16;
 const MILLISECOND: u64 = 1_000_000;
 
 fn is_random(fault: &Fault) -> bool {
     matches!(&fault.act, Action::Preempt(it) if it.only.is_none())
 }
 
-/// `run` is that of `now`, if it is known.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, run: Option<&Run>) {
-    let Some(random) = now.faults.iter().find(|it| is_random(it)).cloned() else { return };
+fn others(scenario: &Scenario) -> Vec<Fault> {
+    scenario.faults.iter().filter(|it| !is_random(it)).cloned().collect()
+}
+
+fn random_stalls(run: &Run) -> Vec<&Stall> {
+    run.programs.stalls.iter().filter(|it| !it.is_only).collect()
+}
+
+/// `first` is the run of `now`, which only the first pass knows. Only that pass tries other stalls.
+pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, first: Option<&Run>) {
+    let Some(id) = now.faults.iter().find(|it| is_random(it)).map(|it| it.id.clone()) else { return };
     lab.doing("stalls");
-    let others =
-        |it: &Scenario| -> Vec<Fault> { it.faults.iter().filter(|it| !is_random(it)).cloned().collect() };
+    let original = now.clone();
     if lab.adopt(now, with(now, others(now))) {
         return;
     }
-    let watched = if run.is_none() { lab.watch(now, Vec::new()) } else { None };
-    let Some(run) = run.or(watched.as_ref()) else { return };
-    let stalls: Vec<&Stall> = run.programs.stalls.iter().filter(|it| !it.is_only).collect();
+    let watched = if first.is_none() { lab.watch(now, Vec::new()) } else { None };
+    let Some(run) = first.or(watched.as_ref()) else { return };
+    let Some(stall) = last_needed(lab, now, run) else { return };
+    if keep_only(lab, now, &id, run, stall, ATTEMPTS) || first.is_none() {
+        return;
+    }
+    // A failure that ends the stalls needs no bisection, so each draw takes only two runs.
+    let needs_last = random_stalls(run).last() == Some(&stall);
+    for nth in 1..=if needs_last { DRAWS } else { DRAWS / 4 } {
+        let mut other = redrawn(&original, nth);
+        let Some(run) = lab.watch(&other, Vec::new()).filter(|it| !it.violations.is_empty()) else {
+            continue;
+        };
+        let stall = if needs_last { random_stalls(&run).pop() } else { last_needed(lab, &mut other, &run) };
+        if stall.is_some_and(|it| keep_only(lab, &mut other, &id, &run, it, 1)) {
+            *now = other;
+            return;
+        }
+    }
+}
+
+/// Ends the random stalls as early as the failure allows. Returns the last one.
+fn last_needed<'a>(lab: &mut Lab<'_>, now: &mut Scenario, run: &'a Run) -> Option<&'a Stall> {
+    let stalls = random_stalls(run);
     if let Some(shorter) = stalls.last().and_then(|last| without_rest(now, run, last)) {
         lab.adopt(now, shorter);
     }
@@ -45,14 +77,44 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, run: Option<&Run>) {
             false => too_few = middle,
         }
     }
-    let Some(stall) = stalls[..enough].last() else { return };
-    for attempt in 0..ATTEMPTS {
-        let only = vec![only(&random.id, run, stall, attempt)];
-        if lab.adopt(now, with(now, only.clone())) || lab.adopt(now, with(now, [others(now), only].concat()))
-        {
-            return;
+    stalls[..enough].last().copied()
+}
+
+/// Replaces the random stalls by this one, if the failure stays.
+fn keep_only(
+    lab: &mut Lab<'_>,
+    now: &mut Scenario,
+    id: &str,
+    run: &Run,
+    stall: &Stall,
+    attempts: u64,
+) -> bool {
+    let alone = |now: &Scenario, attempt| with(now, vec![only(id, run, stall, attempt)]);
+    let beside =
+        |now: &Scenario, attempt| with(now, [others(now), vec![only(id, run, stall, attempt)]].concat());
+    let is_reached = |run: Run| run.programs.stalls.iter().any(|it| it.point == stall.point);
+    for attempt in 0..attempts {
+        // The last attempt begins first. If it never gets to the place, no other does.
+        if attempt == 1 && !lab.watch(&beside(now, attempts - 1), Vec::new()).is_some_and(is_reached) {
+            break;
+        }
+        if lab.adopt(now, alone(now, attempt)) || lab.adopt(now, beside(now, attempt)) {
+            return true;
         }
     }
+    false
+}
+
+/// The scenario with slightly shorter random stalls, which then come at other places.
+fn redrawn(scenario: &Scenario, nth: u64) -> Scenario {
+    let mut other = scenario.clone();
+    for fault in &mut other.faults {
+        if let Action::Preempt(Preempt { by, only: None, .. }) = &mut fault.act {
+            let micros = by.0.as_micros() as u64 * (100 - nth) / 100;
+            *by = Span(Duration::from_micros(micros)).max(Preempt::SHORTEST);
+        }
+    }
+    other
 }
 
 fn with(scenario: &Scenario, faults: Vec<Fault>) -> Scenario {
