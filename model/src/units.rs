@@ -346,17 +346,9 @@ impl Ratio {
 }
 
 /// A set of nodes in ascending order, such as an ISR or the voters of the quorum.
-#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct NodeSet(smallvec::SmallVec<[NodeId; 6]>);
-
-/// Copies all nodes at once. The `clone` of `SmallVec` copies them one by one, which is slower, and events
-/// and responses with ISRs are cloned often.
-impl Clone for NodeSet {
-    fn clone(&self) -> NodeSet {
-        NodeSet(smallvec::SmallVec::from_slice(&self.0))
-    }
-}
+pub struct NodeSet(smallvec::SmallVec<NodeId, 6>);
 
 impl NodeSet {
     /// The empty set.

@@ -29,7 +29,7 @@ impl Versions {
     /// Reads the response. `None` until it is whole.
     pub fn read(response: &[u8], kafka: &Installation) -> Option<Versions> {
         let frame = whole_frames(&mut BytesMut::from(response)).next()?;
-        let rows = frame.get(SIZE_BYTES + 10..)?.chunks_exact(6);
+        let rows = frame.get(SIZE_BYTES + 10..)?.as_chunks::<6>().0.iter();
         let newest = rows.map(|it| (i16::from_be_bytes([it[0], it[1]]), i16::from_be_bytes([it[4], it[5]])));
         Some(Versions { newest: newest.collect(), has_only_large_segments: kafka.is_at_least(4, 1) })
     }

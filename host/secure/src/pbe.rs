@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU32;
 
-use aes::cipher::{BlockCipher, BlockDecryptMut, InnerIvInit, KeyInit, block_padding::Pkcs7};
+use aes::cipher::{BlockCipherDecrypt, BlockModeDecrypt, InnerIvInit, KeyInit, block_padding::Pkcs7};
 use ring::{digest, pbkdf2};
 
 use crate::der::{DAMAGED, Outcome, elements, first, octets, oid, parsed};
@@ -103,10 +103,10 @@ fn jks(secret: &[u8], password: &str) -> Outcome<Vec<u8>> {
     if sha1(&[&password, &key]) == checksum { Ok(key) } else { Err(WRONG_PASSWORD) }
 }
 
-fn cbc<C: BlockCipher + BlockDecryptMut + KeyInit>(key: &[u8], iv: &[u8], secret: &[u8]) -> Outcome<Vec<u8>> {
+fn cbc<C: BlockCipherDecrypt + KeyInit>(key: &[u8], iv: &[u8], secret: &[u8]) -> Outcome<Vec<u8>> {
     let mode = C::new_from_slice(key).and_then(|it| cbc::Decryptor::inner_iv_slice_init(it, iv));
     let (mode, mut buffer) = (mode.map_err(|_| DAMAGED)?, secret.to_vec());
-    Ok(mode.decrypt_padded_mut::<Pkcs7>(&mut buffer).map_err(|_| WRONG_PASSWORD)?.to_vec())
+    Ok(mode.decrypt_padded::<Pkcs7>(&mut buffer).map_err(|_| WRONG_PASSWORD)?.to_vec())
 }
 
 fn iterations(count: &[u8]) -> Outcome<NonZeroU32> {

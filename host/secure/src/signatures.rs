@@ -69,7 +69,7 @@ pub(crate) fn signing_key(
     let is_on = |curve: AlgorithmIdentifier| *curve == *of.key_algorithm;
     if is_on(alg_id::ECDSA_P521) {
         let key = ec_scalar(&key).ok().and_then(|it| ecdsa::SigningKey::from_slice(&it).ok());
-        let key = key.filter(|it| VerifyingKey::from(it).to_encoded_point(false).as_bytes() == of.key);
+        let key = key.filter(|it| VerifyingKey::from(it).to_sec1_point(false).as_bytes() == of.key);
         return Ok(Arc::new(P521Key(key.ok_or(MISMATCH)?)));
     }
     if is_on(alg_id::ECDSA_P256) || is_on(alg_id::ECDSA_P384) {
@@ -173,7 +173,8 @@ impl SigningKey for P521Key {
 
 impl Signer for P521Key {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, rustls::Error> {
-        let signature = self.0.try_sign(message).map_err(|it| rustls::Error::General(it.to_string()))?;
+        let signature: Signature =
+            self.0.try_sign(message).map_err(|it| rustls::Error::General(it.to_string()))?;
         Ok(signature.to_der().as_bytes().to_vec())
     }
 

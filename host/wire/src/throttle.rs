@@ -86,7 +86,7 @@ pub fn new_requester(frame: &[u8], known: Option<&Requester>) -> Option<Requeste
 
 /// The tagged fields of a forwarded request.
 pub(crate) fn write_forwarded((client, peer): &ForwardedFor) -> Vec<RawTaggedField> {
-    let peer = peer.as_ref().and_then(|it| postcard::to_allocvec(it).ok());
+    let peer = peer.as_ref().and_then(|it| postcard::to_vec(it).ok());
     client
         .iter()
         .map(write_client)

@@ -98,7 +98,7 @@ impl Broker {
         connection: ConnectionId,
         named: &[u32],
         expired: bool,
-    ) -> SmallVec<[(Slot, FollowerPosition); 2]> {
+    ) -> SmallVec<(Slot, FollowerPosition), 2> {
         let (museum, mut positions) = (self.museum(), SmallVec::new());
         let Some(session) = self.sessions.get_mut(connection) else { return positions };
         session.expired |= expired;
@@ -265,7 +265,7 @@ impl Broker {
         let mut partitions = Vec::with_capacity(found.len().max(everything.len()));
         if !everything.is_empty() {
             // The outcomes begin with another partition in each fetch, so they may be in any order.
-            let mut with_outcome: SmallVec<[_; 8]> = found.iter().map(|(at, _)| *at).collect();
+            let mut with_outcome: SmallVec<_, 8> = found.iter().map(|(at, _)| *at).collect();
             with_outcome.sort_unstable();
             everything.retain(|at| with_outcome.binary_search(at).is_err());
         }
@@ -386,7 +386,7 @@ impl Broker {
 }
 
 /// The outcomes for one fetch, each with the partition's index in the session.
-type ReadOutcomes = SmallVec<[(u32, ReadOutcome); 2]>;
+type ReadOutcomes = SmallVec<(u32, ReadOutcome), 2>;
 
 /// What is needed to read partitions for a fetch.
 #[derive(Clone, Copy)]

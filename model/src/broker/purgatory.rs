@@ -44,7 +44,7 @@ pub struct ParkedProduce {
     /// `acks` of the request.
     pub acks: Acks,
     /// The results so far, in the order of the request.
-    pub answers: SmallVec<[ProduceAnswer; 1]>,
+    pub answers: SmallVec<ProduceAnswer, 1>,
     /// How many results are missing.
     pub left: usize,
 }

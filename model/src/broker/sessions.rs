@@ -146,7 +146,7 @@ impl Session {
     }
 
     /// The changed partitions, beginning after the last one of the previous response.
-    pub fn changed_partitions(&self) -> SmallVec<[u32; 8]> {
+    pub fn changed_partitions(&self) -> SmallVec<u32, 8> {
         let (before, from) =
             self.changed.split_at(self.changed.partition_point(|at| *at < self.next_begins_at));
         // There are usually one or two, for which `push` is faster than `collect`.
@@ -158,7 +158,7 @@ impl Session {
     }
 
     /// All partitions, in the order of their indexes.
-    pub fn all_partitions(&self) -> SmallVec<[u32; 8]> {
+    pub fn all_partitions(&self) -> SmallVec<u32, 8> {
         (0..self.entries.len() as u32).filter(|at| self.entries[*at as usize].is_some()).collect()
     }
 
@@ -209,7 +209,7 @@ pub struct SessionChanges {
     /// The partitions whose position the request confirms: those that it names, and those to be
     /// [checked](Session::check_with_next_fetch). All partitions, if the follower's last fetch came by
     /// another connection.
-    pub named: SmallVec<[u32; 8]>,
+    pub named: SmallVec<u32, 8>,
     /// The partitions that were removed, with their replicas here.
     pub dropped: Vec<(u32, Slot)>,
 }

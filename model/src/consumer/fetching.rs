@@ -37,7 +37,7 @@ impl Consumer {
         let turn = self.next_in_turn.get(&broker).copied().unwrap_or(PartitionIndex(0));
         let wanted = wanted.as_slice();
         let mut partitions = Vec::with_capacity(wanted.len());
-        let mut asked: SmallVec<[(PartitionIndex, Offset); 2]> = SmallVec::new();
+        let mut asked: SmallVec<(PartitionIndex, Offset), 2> = SmallVec::new();
         let (before, from) = wanted.split_at(wanted.partition_point(|at| *at < turn));
         // BUG(first-partition-only, none: a mutant): fetches only the first of the partitions that a broker
         // leads.
@@ -88,7 +88,7 @@ impl Consumer {
         &mut self,
         now: Now,
         from: NodeId,
-        asked: SmallVec<[(PartitionIndex, Offset); 2]>,
+        asked: SmallVec<(PartitionIndex, Offset), 2>,
         response: FetchResponse,
         effects: &mut Effects,
     ) {

@@ -115,7 +115,7 @@ enum SentRequest {
     /// The lookups, and how many offsets had been received when the request was sent.
     ListOffsets(Vec<(LookupTarget, OffsetSpec)>, u64),
     EpochEnds(Vec<(PartitionIndex, positions::Position)>),
-    Fetch(SmallVec<[(PartitionIndex, Offset); 2]>),
+    Fetch(SmallVec<(PartitionIndex, Offset), 2>),
     FindCoordinator,
 }
 

@@ -34,7 +34,7 @@ pub struct CompletedFetch {
     /// The offset of the next record to return.
     pub next: Offset,
     /// The batches, starting with the one that contains `next`.
-    pub batches: smallvec::IntoIter<[Batch; 1]>,
+    pub batches: smallvec::IntoIter<Batch, 1>,
     /// The aborted transactions among the batches. `None` for `isolation.level=read_uncommitted`, and if there are none.
     pub aborted: Option<Aborted>,
 }

@@ -99,7 +99,7 @@ impl BrokerImage {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionImage {
     /// The assigned replicas, the preferred leader first.
-    pub replicas: smallvec::SmallVec<[NodeId; 4]>,
+    pub replicas: smallvec::SmallVec<NodeId, 4>,
     /// The in-sync replicas.
     pub isr: NodeSet,
     /// The eligible leader replicas: not in sync, but they have every record below the high watermark

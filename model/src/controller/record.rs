@@ -294,7 +294,7 @@ impl Record {
     /// The bytes of the record, as a value in the log.
     pub fn encode(&self) -> Bytes {
         // Cannot fail: the target is memory, and all types can be serialised.
-        postcard::to_allocvec(self).expect("a metadata record always serialises").into()
+        postcard::to_vec(self).expect("a metadata record always serialises").into()
     }
 
     /// Reads a record from the value of a log record. Fails if the bytes are not exactly one record.

@@ -96,7 +96,7 @@ impl Image {
         }
         let mut bytes = [0; CRC].to_vec();
         // Cannot fail: the target is memory, and all types can be serialised.
-        bytes = postcard::to_extend(&records, bytes).expect("metadata records always serialise");
+        postcard::to_extend(&records, &mut bytes).expect("metadata records always serialise");
         let crc = crc32c(&bytes[CRC..]);
         bytes[..CRC].copy_from_slice(&crc.to_be_bytes());
         bytes.into()

@@ -467,7 +467,7 @@ impl Coordinator {
         while let Some(at) = self.appended.front().map(|(at, _)| *at).filter(|at| *at < high_watermark) {
             // The marker of a transaction commits several offsets at once.
             let count = self.appended.iter().take_while(|(next, _)| *next == at).count();
-            let records: SmallVec<[GroupRecord; 1]> =
+            let records: SmallVec<GroupRecord, 1> =
                 self.appended.drain(..count).map(|(_, record)| record).collect();
             self.shard.commit_together(at, &records);
         }

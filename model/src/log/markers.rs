@@ -78,7 +78,7 @@ pub fn decode_aborted(bytes: &[u8]) -> Option<Vec<EndedTransaction>> {
     if !bytes.len().is_multiple_of(ENTRY) {
         return None;
     }
-    let entry = |entry: &[u8]| {
+    let entry = |entry: &[u8; ENTRY]| {
         let long = |nth: usize| Some(u64::from_be_bytes(entry[2 + 8 * nth..][..8].try_into().ok()?));
         let aborted = EndedTransaction {
             producer: ProducerId(long(0)?),
@@ -89,7 +89,7 @@ pub fn decode_aborted(bytes: &[u8]) -> Option<Vec<EndedTransaction>> {
         };
         (entry[..2] == [0, 0] && aborted.first <= aborted.last).then_some(aborted)
     };
-    bytes.chunks_exact(ENTRY).map(entry).collect()
+    bytes.as_chunks::<ENTRY>().0.iter().map(entry).collect()
 }
 
 #[cfg(test)]

@@ -77,7 +77,7 @@ pub struct Producer {
     /// Its latest producer epoch.
     pub epoch: ProducerEpoch,
     /// Its last batches in that epoch, oldest first. Empty if a marker has raised the epoch since.
-    pub batches: SmallVec<[ProducerBatch; REMEMBERED]>,
+    pub batches: SmallVec<ProducerBatch, REMEMBERED>,
     /// The time of its last use: the greatest timestamp of its last batch, or the timestamp of its last marker, whichever
     /// is later in the log. The producer expires by this time.
     pub last_timestamp: Timestamp,
@@ -173,7 +173,7 @@ impl Producers {
     pub fn append(&mut self, id: ProducerId, epoch: ProducerEpoch, batch: ProducerBatch) {
         let before = match self.known.get_mut(&id) {
             None => {
-                let (batches, last_timestamp) = (SmallVec::from_slice(&[batch]), batch.timestamp);
+                let (batches, last_timestamp) = (SmallVec::from([batch]), batch.timestamp);
                 self.known.insert(id, Producer { epoch, batches, last_timestamp, coordinator: None });
                 StateBefore::Unknown
             }

@@ -311,10 +311,10 @@ impl Segment {
         if u64::from(segment.size) != size || segment.end < base {
             return None;
         }
-        for entry in entries.chunks_exact(8) {
+        for entry in entries.as_chunks::<8>().0 {
             segment.index.push((word(&entry[..4])?, word(&entry[4..])?));
         }
-        for entry in time_entries.chunks_exact(12) {
+        for entry in time_entries.as_chunks::<12>().0 {
             segment.times.push((Timestamp(long(&entry[..8])? as i64), word(&entry[8..])?));
         }
         if size > 0 || segment.end > base {

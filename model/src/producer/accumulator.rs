@@ -62,7 +62,7 @@ pub struct ProducerBatch {
     /// The timestamp of the first record.
     base: Timestamp,
     /// The tags of the records, in order.
-    pub tags: SmallVec<[RecordTag; 2]>,
+    pub tags: SmallVec<RecordTag, 2>,
     /// The bytes of `buffer.memory` that it occupies.
     pub(super) reserved: u64,
     /// The number of failed attempts.
@@ -227,7 +227,7 @@ impl Accumulator {
 
     /// The number of batches that wait in the queues of a topic's partitions, in order. `None` if one of these
     /// `partitions` has no queue yet.
-    pub fn waiting_batches(&self, topic: TopicIndex, partitions: usize) -> Option<SmallVec<[u32; 8]>> {
+    pub fn waiting_batches(&self, topic: TopicIndex, partitions: usize) -> Option<SmallVec<u32, 8>> {
         let queues = self.by_topic.get(topic.0)?.get(..partitions)?;
         queues.iter().map(|at| Some(self.queues[(*at)?.0].waiting.len() as u32)).collect()
     }

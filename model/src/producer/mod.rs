@@ -54,7 +54,7 @@ use crate::{
 enum RequestPurpose {
     Metadata,
     ProducerId,
-    Produce(SmallVec<[SentBatch; 1]>),
+    Produce(SmallVec<SentBatch, 1>),
     Transaction(TransactionRequest),
     /// To learn the level of `transaction.version`.
     Versions,

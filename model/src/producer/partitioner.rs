@@ -13,13 +13,12 @@ use crate::{client::cluster_view::PartitionLeader, config::Partitioner, rng::Rng
 pub fn murmur2(data: &[u8]) -> u32 {
     const M: u32 = 0x5bd1_e995;
     let mut hash = 0x9747_b28c ^ data.len() as u32;
-    let mut words = data.chunks_exact(4);
-    for word in &mut words {
-        let mut k = u32::from_le_bytes([word[0], word[1], word[2], word[3]]).wrapping_mul(M);
+    let (words, rest) = data.as_chunks();
+    for word in words {
+        let mut k = u32::from_le_bytes(*word).wrapping_mul(M);
         k = (k ^ (k >> 24)).wrapping_mul(M);
         hash = hash.wrapping_mul(M) ^ k;
     }
-    let rest = words.remainder();
     if !rest.is_empty() {
         let tail = rest.iter().rev().fold(0, |tail, byte| tail << 8 | u32::from(*byte));
         hash = (hash ^ tail).wrapping_mul(M);
@@ -43,7 +42,7 @@ pub struct TopicPartitioner {
 
 /// The number of waiting batches of each partition, in order. `None` if the choice does not depend on them: the producer
 /// has not sent to all partitions yet, or `partitioner.adaptive.partitioning.enable` is off.
-pub type QueueLengths = Option<SmallVec<[u32; 8]>>;
+pub type QueueLengths = Option<SmallVec<u32, 8>>;
 
 impl TopicPartitioner {
     /// Chooses the partition of a record. `None` while no partitions are known. `queues` is called if the partitioner

@@ -123,7 +123,7 @@ impl Producer {
         {
             return;
         }
-        let brokers: SmallVec<[NodeId; 8]> = SmallVec::from_slice(self.accumulator.ready_brokers());
+        let brokers: SmallVec<NodeId, 8> = SmallVec::from(self.accumulator.ready_brokers());
         for broker in brokers {
             match self.net.rests_until(now.monotonic, broker) {
                 Some(until) => self.backoff_ends = earliest(self.backoff_ends, Some(until)),
@@ -147,7 +147,7 @@ impl Producer {
                 partitions,
                 transaction: self.transactions.as_ref().map(Transactions::named),
             });
-            let queues: SmallVec<[QueueIndex; 8]> = sent.iter().map(|sent| sent.queue).collect();
+            let queues: SmallVec<QueueIndex, 8> = sent.iter().map(|sent| sent.queue).collect();
             if self.acks == crate::protocol::produce::Acks::None {
                 self.net.post(broker, request, effects);
                 for sent in sent {
@@ -168,7 +168,7 @@ impl Producer {
         now: Instant,
         broker: NodeId,
         effects: &mut Effects,
-    ) -> (Vec<PartitionProduce>, SmallVec<[SentBatch; 1]>) {
+    ) -> (Vec<PartitionProduce>, SmallVec<SentBatch, 1>) {
         let (mut partitions, mut sent) = (Vec::new(), SmallVec::new());
         let mut size = 0;
         while let Some(at) = self.accumulator.pop_ready(broker) {
@@ -350,7 +350,7 @@ impl Producer {
     pub(super) fn on_produce_response(
         &mut self,
         now: Now,
-        sent: SmallVec<[SentBatch; 1]>,
+        sent: SmallVec<SentBatch, 1>,
         response: crate::protocol::produce::ProduceResponse,
         effects: &mut Effects,
     ) {

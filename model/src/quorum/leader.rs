@@ -96,7 +96,7 @@ impl Quorum {
         let Role::Leader(leader) = &self.role else { return };
         let leader_change: (NodeId, &NodeSet, &NodeSet) = (self.id, &self.voters, &leader.votes);
         // Cannot fail: postcard can write numbers and sets of numbers.
-        let value = postcard::to_allocvec(&leader_change).unwrap_or_default();
+        let value = postcard::to_vec(&leader_change).unwrap_or_default();
         let mut batch = BatchBuilder::new();
         batch.control().push(now.wall, Some(&LEADER_CHANGE), Some(&value), &[]);
         self.append_as_leader(now, batch, cx);

@@ -264,7 +264,7 @@ impl Quorum {
         let others = leader.voters.values().map(|progress| progress.end);
         // BUG(quorum-hw-skips-silent-voters, none: a mutant): leaves out voters whose position is unknown.
         let others = others.filter(|end| end.is_some() || !self.museum.has(Bug::QuorumHwSkipsSilentVoters));
-        let mut ends: SmallVec<[Option<Offset>; 8]> = own.map(Some).into_iter().chain(others).collect();
+        let mut ends: SmallVec<Option<Offset>, 8> = own.map(Some).into_iter().chain(others).collect();
         // BUG(hw-before-own-epoch-record, KAFKA-12619): commits records of earlier leader epochs once they
         // are on a majority, before any record of the leader's own epoch is.
         let own_record_first = !self.museum.has(Bug::HwBeforeOwnEpochRecord);

@@ -240,7 +240,7 @@ fn a_leader_that_has_resigned_asks_for_pre_votes_as_soon_as_its_wait_is_over() {
         [QuorumRole::Resigned, QuorumRole::Unattached]
     );
     // From now on it always has a pre-vote open.
-    for pair in roles[1..].chunks_exact(2) {
+    for pair in roles[1..].as_chunks::<2>().0 {
         let [(waits, QuorumRole::Unattached), (asks, QuorumRole::Prospective)] = pair else {
             panic!("the member must alternate between two roles: {roles:?}")
         };

@@ -67,7 +67,7 @@ pub(super) fn voters_in(batch: &Batch) -> Option<(Offset, VoterSet)> {
 
 /// The application's snapshot with the voters in front: the mark, their checksum, and the voters.
 pub(super) fn with_voters(voters: Option<&VoterSet>, snapshot: Bytes) -> Bytes {
-    let Some(voters) = voters.and_then(|it| postcard::to_allocvec(it).ok()) else { return snapshot };
+    let Some(voters) = voters.and_then(|it| postcard::to_vec(it).ok()) else { return snapshot };
     [MARK, &crc32c(&voters).to_be_bytes()[..], &voters, &snapshot].concat().into()
 }
 
@@ -207,7 +207,7 @@ impl Quorum {
     /// As leader, appends a record with these voters. The caller flushes it.
     pub(super) fn append_voters(&mut self, now: Now, voters: VoterSet, cx: &mut QuorumContext<'_>) {
         // Cannot fail: postcard can write lists of numbers.
-        let value = postcard::to_allocvec(&voters).unwrap_or_default();
+        let value = postcard::to_vec(&voters).unwrap_or_default();
         let (at, mut batch) = (self.log.end(), BatchBuilder::new());
         batch.control().push(now.wall, Some(&VOTERS), Some(&value), &[]);
         self.append_as_leader(now, batch, cx);

@@ -74,7 +74,7 @@ struct Shared {
 }
 
 /// Consecutive batches. Most reads and answers have exactly one, which then needs no allocation.
-pub type Batches = SmallVec<[Batch; 1]>;
+pub type Batches = SmallVec<Batch, 1>;
 
 /// Hashes the offset, the epoch, the size and the CRC. The CRC covers everything else.
 impl Hash for Batch {

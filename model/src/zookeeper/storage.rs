@@ -265,7 +265,7 @@ pub(super) fn decode_snapshot(mut bytes: &[u8]) -> Option<Tree> {
 /// Appends a value with its length and its checksum in front.
 fn frame(value: &impl Serialize, to: &mut Vec<u8>) {
     // Cannot fail: the target is memory, and all types can be serialised.
-    let bytes = postcard::to_allocvec(value).expect("transactions and trees always serialise");
+    let bytes = postcard::to_vec(value).expect("transactions and trees always serialise");
     to.extend((bytes.len() as u32).to_be_bytes());
     to.extend(crc32c(&bytes).to_be_bytes());
     to.extend(bytes);

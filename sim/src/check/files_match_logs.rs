@@ -189,7 +189,7 @@ fn missing(log: &Log, files: Files<'_>) -> Option<Wrong> {
         }
         // The last full segment may get its indexes only with the next flush.
         let is_full = nth + 2 < segments.len() && it.end < log.flushed();
-        let aborted = Some(FileKind::TransactionIndex(it.base)).filter(|_| !it.aborted.is_empty());
+        let aborted = (!it.aborted.is_empty()).then_some(FileKind::TransactionIndex(it.base));
         let indexes =
             [FileKind::OffsetIndex(it.base), FileKind::TimeIndex(it.base)].into_iter().chain(aborted);
         let index = indexes.map(name).find(|file| is_full && length(*file).is_none())?;

@@ -101,7 +101,7 @@ impl Inspect for LogsAreMaintained {
         if broker.is_serving() {
             broker.replicas().for_each(|it| of_log(it, broker.config(), *backoff, inside.now, &mut due));
             for (nth, disk) in [inside.disk].into_iter().chain(inside.other_disks).enumerate() {
-                of_checkpoints(broker, nth, Some(disk).filter(|_| rest.are_disks_sound), &mut due);
+                of_checkpoints(broker, nth, rest.are_disks_sound.then_some(disk), &mut due);
             }
         }
         let changes = self.changes.get(&node).copied().unwrap_or(0);

@@ -101,11 +101,10 @@ impl Hasher for Mixed {
         (self.0, self.1) = (self.1, mixed);
     }
     fn write(&mut self, bytes: &[u8]) {
-        let mut words = bytes.chunks_exact(8);
-        for word in &mut words {
-            self.write_u64(u64::from_le_bytes(word.try_into().expect("the slice has eight bytes")));
+        let (words, rest) = bytes.as_chunks();
+        for word in words {
+            self.write_u64(u64::from_le_bytes(*word));
         }
-        let rest = words.remainder();
         let mut last = [0; 8];
         last[..rest.len()].copy_from_slice(rest);
         // Includes the length, so that `a` and `a` with a zero byte behind it differ.

@@ -28,7 +28,8 @@ pub fn greeted_by(frame: &[u8]) -> Option<NodeId> {
 
 fn write(api: ApiKey, correlation: CorrelationId, message: &impl Serialize) -> Result<Bytes, FrameError> {
     let whole = (api.code(), correlation.0, message);
-    let mut frame = postcard::to_extend(&whole, vec![0; SIZE_BYTES]).map_err(|_| FrameError::Unspeakable)?;
+    let mut frame = vec![0; SIZE_BYTES];
+    postcard::to_extend(&whole, &mut frame).map_err(|_| FrameError::Unspeakable)?;
     let size = i32::try_from(frame.len() - SIZE_BYTES).map_err(|_| FrameError::Unspeakable)?;
     frame[..SIZE_BYTES].copy_from_slice(&size.to_be_bytes());
     Ok(frame.into())

@@ -92,8 +92,8 @@ fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
     }
     let mut producers = Producers::new(end);
     let mut transactions = Transactions::ending_at(end);
-    for mut entry in entries.chunks_exact(ENTRY) {
-        let from = &mut entry;
+    for entry in entries.as_chunks::<ENTRY>().0 {
+        let from = &mut entry.as_slice();
         let id = ProducerId(u64::from_be_bytes(take(from)?));
         let epoch = ProducerEpoch(u16::from_be_bytes(take(from)?));
         let sequence = Sequence(u32::from_be_bytes(take(from)?));
@@ -120,8 +120,8 @@ fn decode(bytes: &[u8], end: Offset) -> Option<Producers> {
             transactions.restore(id, Offset(first));
         }
     }
-    for mut entry in ended.chunks_exact(ENDED) {
-        let from = &mut entry;
+    for entry in ended.as_chunks::<ENDED>().0 {
+        let from = &mut entry.as_slice();
         let (first, last) = (u64::from_be_bytes(take(from)?), u64::from_be_bytes(take(from)?));
         transactions.restore_end(Offset(first), Offset(last));
     }
@@ -135,8 +135,8 @@ fn decode_old(bytes: &[u8], end: Offset) -> Option<Producers> {
         return None;
     }
     let mut producers = Producers::new(end);
-    for mut entry in body.chunks_exact(OLD_ENTRY) {
-        let from = &mut entry;
+    for entry in body.as_chunks::<OLD_ENTRY>().0 {
+        let from = &mut entry.as_slice();
         let id = ProducerId(u64::from_be_bytes(take(from)?));
         let epoch = ProducerEpoch(u16::from_be_bytes(take(from)?));
         let batch = ProducerBatch {

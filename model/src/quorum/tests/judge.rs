@@ -56,7 +56,7 @@ impl Cluster {
         if member.end.0 > member.snapshot_at + 25 {
             member.snapshot_at = member.end.0;
             let image: Vec<(u64, &[u8])> = member.applied.iter().map(|(at, v)| (at.0, v.as_ref())).collect();
-            let bytes = postcard::to_allocvec(&image).expect("the state can be serialised");
+            let bytes = postcard::to_vec(&image).expect("the state can be serialised");
             let mut cx = QuorumContext { effects, correlation: &mut member.correlation };
             member.quorum.take_snapshot(now, member.end, bytes.into(), &mut cx);
         }

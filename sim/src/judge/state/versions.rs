@@ -47,7 +47,7 @@ impl Versions {
 
     /// A cluster that began with the newest `metadata.version` has no records for its first levels.
     fn levels(&self) -> FeatureLevels {
-        let first = Some(FeatureLevels::default()).filter(|_| !self.levels.contains_key(METADATA_VERSION));
+        let first = (!self.levels.contains_key(METADATA_VERSION)).then(FeatureLevels::default);
         let level = |name| self.levels.get(name).map(|it| it.1).or(first.map(|it| it.of(name)));
         FeatureLevels(FEATURES.map(|feature| level(feature.name).unwrap_or(0)))
     }

@@ -199,7 +199,7 @@ fn two_checkouts_with_their_own_virtual_environments_give_one_run() {
 sys.addaudithook(lambda event, args: event == "compile" and print("compiles", os.path.basename(args[1])))
 import library, own
 print(own.__file__, sys.prefix, library.f.__code__, os.stat(library.__file__), os.environ["PATH"])
-print([hash(open(it, "rb").read()) for it in (library.__cached__, sys.prefix + "/pyvenv.cfg", __file__)])"#;
+print([hash(open(it, "rb").read()) for it in (library.__spec__.cached, sys.prefix + "/pyvenv.cfg", __file__)])"#;
     for place in ["app/.venv", "outside"] {
         let [one, other] = [("a", 1000), ("a-longer-path", 2000)].map(|(name, time)| {
             let top = Scratch::new();

@@ -126,7 +126,7 @@ fn delays(lab: &mut Lab<'_>, now: &mut Scenario, id: &str, mut strength: usize) 
             break;
         }
         let mut candidate = base.clone();
-        let delayed = |fault: &mut Fault| fault.when.delay = Some(Span::millis(delay)).filter(|_| delay > 0);
+        let delayed = |fault: &mut Fault| fault.when.delay = (delay > 0).then_some(Span::millis(delay));
         candidate.faults.iter_mut().filter(|fault| fault.id == id).for_each(delayed);
         if let Some(better) = stronger(lab, &candidate, strength) {
             (*now, strength) = (candidate, better);

@@ -202,7 +202,7 @@ fn a_group_is_downgraded_when_a_classic_member_replaces_the_last_modern_one() {
         let joined = bench.joined(caller);
         assert_eq!(joined.error, None);
         let stays = policy == MigrationPolicy::Upgrade;
-        assert_eq!(bench.described().error, Some(ErrorCode::GroupIdNotFound).filter(|_| !stays));
+        assert_eq!(bench.described().error, (!stays).then_some(ErrorCode::GroupIdNotFound));
         assert_eq!(bench.coordinator.describe(&GROUP.into()).state == "Dead", stays);
         if stays {
             continue;

@@ -194,7 +194,8 @@ impl Work<'_> {
             topic.config.set("follower.replication.throttled.replicas", "*");
         }
         for nth in 0..self.dice.between(2, 6) {
-            let broker = Some(self.broker()).filter(|_| self.dice.one_in(2));
+            let broker = self.broker();
+            let broker = self.dice.one_in(2).then_some(broker);
             let (key, value) = match self.dice.below(6) {
                 0 => ("log.cleaner.backoff.ms", 300),
                 1 => ("message.max.bytes", 2_000_000),
