@@ -48,7 +48,7 @@ func (s *Server) Credentials(user string) (it Credentials, err error) {
 		return it, err
 	}
 	it.Config = map[string]string{"bootstrap.servers": s.Bootstrap}
-	for _, line := range strings.Split(string(settings), "\n") {
+	for line := range strings.SplitSeq(string(settings), "\n") {
 		if key, value, found := strings.Cut(line, "="); found {
 			it.Config[key] = value
 		}

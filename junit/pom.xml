@@ -9,14 +9,14 @@
   <groupId>trial</groupId>
   <artifactId>trial-junit</artifactId>
   <version>0.1.0</version>
-  <description>A whole Kafka cluster for JUnit 5: served on real sockets, or simulated with your program inside</description>
+  <description>A whole Kafka cluster for JUnit 5 and 6: served on real sockets, or simulated with your program inside</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
     </license>
   </licenses>
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <program>cargo</program>
     <arch>${os.arch}</arch>
@@ -26,12 +26,12 @@
     <dependency>
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
-      <version>2.13.2</version>
+      <version>2.15.0</version>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
-      <version>5.12.2</version>
+      <version>6.1.3</version>
       <scope>provided</scope>
     </dependency>
   </dependencies>
@@ -39,7 +39,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-antrun-plugin</artifactId>
-        <version>3.1.0</version>
+        <version>3.2.0</version>
         <executions>
           <execution>
             <phase>generate-resources</phase>
@@ -69,7 +69,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <compilerArgs>
             <arg>-Xlint:all</arg>
@@ -79,7 +79,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>3.5.4</version>
+        <version>3.7.0</version>
       </plugin>
     </plugins>
   </build>

@@ -33,7 +33,7 @@ def simulator() -> Path:
     except (OSError, subprocess.CalledProcessError) as error:
         raise SystemExit(
             f"the simulator for browsers cannot be built: {error}\n"
-            f"It needs Rust 1.95 or newer with the target {TARGET}. TRIAL_SIMULATOR=none leaves it out."
+            f"It needs Rust 1.100 or newer with the target {TARGET}. TRIAL_SIMULATOR=none leaves it out."
         ) from None
     return Path(json.loads(facts)["target_directory"]) / TARGET / "browser/trial_web.wasm"
 

@@ -87,7 +87,7 @@ for night in 1 2; do
   "$here/submit" --time "${TRIAL_TIME:-3s}" | tee submitted.txt
   array=$(sed -n 's/^array \([0-9]*\),.*/\1/p' submitted.txt)
   # While the array runs, the merge must wait for it. Its limit follows the time of the search.
-  squeue -h -n trial-merge -o %r | grep -q Dependency
+  grep -q Dependency <(squeue -h -n trial-merge -o %r)
   [ "$(squeue -h -n trial-fuzz -o %l | sort -u)" = 16:00 ]
   until_done 240 "the array and its merge" over
   mv "$RESULTS/$array" "$RESULTS/night-$night"
@@ -95,7 +95,7 @@ done
 "$tools/python" "$here/../nights.py" slurm "$RESULTS"/night-{1,2}/merged
 
 # A night with a program from the shared directory. One shard is killed while it searches.
-cp -r "$here/../counter" scenarios
+cp -R "$here/../counter" scenarios
 "$here/submit" --time "${TRIAL_TIME:-3s}" scenarios | tee submitted.txt
 array=$(sed -n 's/^array \([0-9]*\),.*/\1/p' submitted.txt)
 until_done 60 "shard 2" test -d "$RESULTS/$array/shard-2"

@@ -1,4 +1,4 @@
-FROM python:3.11
+FROM python:3.15
 WORKDIR /app
 COPY . .
 RUN pip install --requirement requirements.txt

@@ -30,7 +30,7 @@ async function startCluster(options = {}) {
   }
 }
 
-/** @type {(server: Server, ready: import("./server.js").Ready) => Cluster} */
+/** @type {(server: InstanceType<typeof Server>, ready: import("./server.js").Ready) => Cluster} */
 function clusterOf(server, ready) {
   /** @param {string[]} words */
   const say = async (...words) => void (await server.do(line(words)));

@@ -35,7 +35,7 @@ class Response:
     def __init__(self, rest: bytes) -> None:
         self.rest = rest
 
-    def skip(self, size: int) -> "Response":
+    def skip(self, size: int) -> Response:
         self.rest = self.rest[size:]
         return self
 
@@ -50,7 +50,7 @@ class Response:
         self.skip(length)
         return value
 
-    def check(self) -> "Response":
+    def check(self) -> Response:
         if code := self.number(2):
             raise KafkaError(code)
         return self

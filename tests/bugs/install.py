@@ -40,7 +40,8 @@ def call(folder: Path, *words: str | Path, env: dict[str, str] | None = None) ->
 
 
 def build_python(app: Path, program: Program, version: str) -> None:
-    call(app, sys.executable, "-m", "venv", "--without-pip", "../venv")
+    # The old releases have no wheels for a newer Python.
+    call(app, "python3.11", "-m", "venv", "--without-pip", "../venv")
     pip = [sys.executable, "-m", "pip", "--python", "../venv/bin/python", "--disable-pip-version-check"]
     call(app, *pip, "install", "--only-binary=:all:", f"{program.library}=={version}")
 
@@ -50,7 +51,7 @@ def build_node(app: Path, program: Program, version: str) -> None:
 
 
 def build_go(app: Path, program: Program, version: str) -> None:
-    (app / "go.mod").write_text(f"module app\ngo 1.25.0\nrequire {program.library} v{version}\n")
+    (app / "go.mod").write_text(f"module app\ngo 1.27.0\nrequire {program.library} v{version}\n")
     call(app, "go", "build", "-mod=mod", "-buildvcs=false", "-o", "app", env={**os.environ, "CGO_ENABLED": "0"})
 
 

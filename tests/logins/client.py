@@ -27,7 +27,7 @@ class Login:
                 with context.wrap_socket(plain) if context else plain as connection:
                     minutes = round(self.authenticate(connection) / 60_000) if self.mechanism else 0
                     call(connection, METADATA, bytes(4))
-            except (ConnectionError, ssl.SSLError):
+            except ConnectionError, ssl.SSLError:
                 return "refused"
         # The session of a token depends on the clock.
         return f"accepted for {minutes} min" if 0 < minutes < 10 else "accepted"

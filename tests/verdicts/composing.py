@@ -32,7 +32,7 @@ class Project:
     # No test may reach a container engine.
     env: dict[str, str] = field(default_factory=lambda: {"TRIAL_IMAGE_TOOL": "none"})
 
-    def write(self, services: str, files: dict[str, str] | None = None, start: str = KAFKA) -> "Project":
+    def write(self, services: str, files: dict[str, str] | None = None, start: str = KAFKA) -> Project:
         for name, text in {"compose.yaml": start + services, **(files or {})}.items():
             (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
             (self.folder / name).write_text(text)

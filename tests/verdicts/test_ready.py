@@ -35,7 +35,7 @@ def crash(node: str, **when: object) -> Json:
 class Stack:
     folder: Path
 
-    def write(self, *workload: Json, **more: object) -> "Stack":
+    def write(self, *workload: Json, **more: object) -> Stack:
         topology = {"controllers": 1, "brokers": 1, "topics": [{"name": "orders", "partitions": 1, "replication": 1}]}
         scenario = {"version": 1, "name": "it", "topology": topology, "workload": workload, "phases": {"chaos": "5s"}}
         (self.folder / "it.scenario.json").write_text(json.dumps(scenario | more, indent=1))

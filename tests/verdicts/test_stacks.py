@@ -61,6 +61,11 @@ def test_an_event_has_the_stack_of_its_call(folder: Path) -> None:
     assert run.marked("../out/runs/it.repro.json", "--at", requests[1])[0] == lines[1]
 
 
+def test_debians_older_python_has_stacks_too(folder: Path) -> None:
+    run = Run(folder, "/usr/bin/python3 stuck.py calls")
+    assert run.marked("--at", run.events("program.print")[0])[1] == "first()"
+
+
 def test_a_repro_gives_the_stacks_of_its_run_directory_in_one_replay(folder: Path) -> None:
     crash = {"id": "it", "when": {"at": "3s"}, "do": {"crash": {"node": "app"}}}
     for command, faults, kinds in [

@@ -9,7 +9,7 @@
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>3.9.1</version></dependency>
     <!-- Curator uses the same client. -->
     <dependency>
-      <groupId>org.apache.curator</groupId><artifactId>curator-recipes</artifactId><version>5.7.1</version>
+      <groupId>org.apache.curator</groupId><artifactId>curator-recipes</artifactId><version>5.9.0</version>
       <exclusions><exclusion><groupId>org.apache.zookeeper</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>

@@ -1,3 +1,3 @@
 # Faust 0.15 with aiokafka 0.12
 # shellcheck shell=bash
-pypi faust-streaming==0.15.3 aiokafka==0.12.0
+pypi faust-streaming==0.15.6 aiokafka==0.15.0

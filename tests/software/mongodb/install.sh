@@ -1,4 +1,4 @@
 # MongoDB 8.3
 # shellcheck shell=bash
 conda mongodb=8.3.7
-pypi pymongo==4.20.3
+pypi pymongo==4.21.0

@@ -1,4 +1,4 @@
 # Mosquitto 2.0, retained messages
 # shellcheck shell=bash
 debian 'mosquitto=2.0.11-*'
-pypi paho-mqtt==2.1.0
+pypi paho-mqtt==2.2.0

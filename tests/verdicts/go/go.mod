@@ -1,6 +1,6 @@
 module trial/verdicts
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/Shopify/sarama v1.33.0

@@ -1,4 +1,4 @@
-"""Programs with aiokafka 0.12.0."""
+"""Programs with aiokafka."""
 
 import asyncio
 import socket

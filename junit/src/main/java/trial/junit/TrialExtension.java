@@ -16,6 +16,8 @@ import org.junit.jupiter.api.extension.TestInstancePreConstructCallback;
 import org.junit.platform.commons.support.AnnotationSupport;
 
 /** Starts and ends the clusters of {@link TrialKafka}. */
+// JUnit 6 has other names for the store's methods, which JUnit 5.12 lacks.
+@SuppressWarnings("deprecation")
 final class TrialExtension
         implements TestInstancePreConstructCallback,
                 BeforeAllCallback,
