@@ -27,7 +27,10 @@ def test_an_old_sarama_passes(trial, folder):
     trial("./app", feed=False, require=["no_loss"]).expect("PASS", "app 20 acknowledged")
 
 
-def test_a_stall_of_aiokafka_is_not_blamed_on_a_healthy_leader(trial):
+def test_a_stall_of_aiokafka_is_not_blamed_on_a_healthy_leader(trial, folder):
+    # The latest release has the fix.
+    install = ["pip", "install", "--quiet", "--target", folder, "aiokafka==0.12.0"]
+    subprocess.run(install, env={**os.environ, "AIOKAFKA_NO_EXTENSIONS": "1"}, check=True)
     crash = {"id": "it", "when": {"at": "8s"}, "do": {"crash": {"node": "leader:__transaction_state-0"}}, "for": "60s"}
     result = trial("libraries.py keeps_a_dead_coordinator", faults=[crash], phases={"chaos": "70s", "settle": "20s"})
     result.expect("PASS but", "because unknown", "Failed connections of app to", without=["waited for a fetch"])
