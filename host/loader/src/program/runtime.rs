@@ -2,6 +2,8 @@
 //!
 //! The loader cannot have one. The thread pointer belongs to the program's.
 
+#![allow(suspicious_runtime_symbol_definitions, reason = "pointers and `u64` are passed alike")]
+
 use alloc::format;
 use core::{
     alloc::{GlobalAlloc, Layout},
