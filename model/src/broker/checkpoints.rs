@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::{Broker, Timer};
 use crate::{
     disk::{DiskId, DiskReply, DiskTag, FileKind, FileName},
-    flat::FlatMap,
+    flat::{FlatMap, FlatSet},
     log::checkpoints::{AtomicFile, encode_offsets},
     machine::Effects,
     museum::Bug,
@@ -50,6 +50,8 @@ pub struct Checkpoints {
     files: FlatMap<DiskId, Files>,
     /// A high watermark has changed since the last save.
     pub high_watermarks_changed: bool,
+    /// The recovered logs that end below their saved high watermark.
+    pub shortened: FlatSet<TopicPartition>,
     /// A log has been flushed since the last save.
     pub recovery_points_changed: bool,
     /// A log start has changed since the last save.
@@ -73,6 +75,7 @@ impl Checkpoints {
         Checkpoints {
             files: files.collect(),
             high_watermarks_changed: false,
+            shortened: FlatSet::new(),
             recovery_points_changed: false,
             log_starts_changed: false,
         }
@@ -153,9 +156,14 @@ impl Broker {
         self.save_offsets(offsets, |files| &mut files.cleaner, effects);
     }
 
+    pub(super) fn write_high_watermarks(&mut self, effects: &mut Effects) {
+        self.checkpoints.shortened.clear();
+        self.save_each(Partition::high_watermark, |files| &mut files.high_watermarks, effects);
+    }
+
     pub(super) fn save_high_watermarks(&mut self, now: Now, effects: &mut Effects) {
         if core::mem::take(&mut self.checkpoints.high_watermarks_changed) {
-            self.save_each(Partition::high_watermark, |files| &mut files.high_watermarks, effects);
+            self.write_high_watermarks(effects);
         }
         // BUG(high-watermarks-saved-once, none: a mutant): sets no new timer.
         if self.museum().has(Bug::HighWatermarksSavedOnce) {
@@ -180,7 +188,7 @@ impl Broker {
 
     /// Saves high watermarks, recovery points and log starts, for a shutdown or after a log has moved.
     pub(super) fn save_all(&mut self, effects: &mut Effects) {
-        self.save_each(Partition::high_watermark, |files| &mut files.high_watermarks, effects);
+        self.write_high_watermarks(effects);
         self.save_each(|partition| partition.log.flushed(), |files| &mut files.recovery_points, effects);
         // BUG(log-start-not-saved-at-shutdown, none: a mutant): leaves the log starts to the next periodic checkpoint.
         if !self.museum().has(Bug::LogStartNotSavedAtShutdown) {

@@ -291,7 +291,9 @@ impl Broker {
         }
         let mut said = Said::default();
         let done = C::call(self, now, slot, effects, &mut said, act)?;
-        match C::all(self).by_slot.get(&slot).and_then(C::deadline) {
+        let deadline = C::all(self).by_slot.get(&slot).and_then(C::deadline);
+        self.lower_saved_high_watermark(now, slot, deadline, effects);
+        match deadline {
             Some(at) => self.timers.set(at, C::timer(slot)),
             None => {
                 self.timers.cancel(&C::timer(slot));

@@ -273,6 +273,9 @@ impl Broker {
         self.checkpoints.recovery_points_changed |= loaded.log.end() != point;
         let replica = Partition::new(loaded.log, saved, min_isr);
         self.checkpoints.high_watermarks_changed |= replica.high_watermark() != saved;
+        if replica.log.end() < saved {
+            self.checkpoints.shortened.insert(partition);
+        }
         effects.note(Event::HighWatermarkRestored { partition, to: replica.high_watermark() });
         let slot = self.replicas.add(Replica::new(replica));
         self.schedule_producer_expiration(now, slot);

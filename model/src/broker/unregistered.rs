@@ -5,7 +5,12 @@
 //! but a group coordinator removes the members whose sessions expire.
 
 use super::{Broker, replicas::Slot};
-use crate::{controller::image::PartitionImage, group::Coordinator, machine::Effects, time::Now};
+use crate::{
+    controller::image::PartitionImage,
+    group::Coordinator,
+    machine::Effects,
+    time::{Instant, Now},
+};
 
 impl Broker {
     /// Whether the replicas take their roles before the registration. A registration that nothing holds up comes first.
@@ -41,6 +46,25 @@ impl Broker {
             partition.lead(self.setup.id, &image.state(), now, self.setup.museum, effects);
             effects.events.truncate(events);
             self.start_hosted::<Coordinator>(slot, effects);
+        }
+    }
+
+    /// Saves the high watermarks now if a coordinator writes at lost offsets, or may do so at its `deadline` before the
+    /// periodic checkpoint. After another crash, the old checkpoint would cover these uncommitted records. Kafka always
+    /// saves them when it first publishes metadata.
+    pub(super) fn lower_saved_high_watermark(
+        &mut self,
+        now: Now,
+        slot: Slot,
+        deadline: Option<Instant>,
+        effects: &mut Effects,
+    ) {
+        let Some(replica) = self.replicas.get(slot).filter(|_| self.has_former_roles()) else { return };
+        let log = &replica.partition.log;
+        let periodic = now.monotonic + self.config.replica_high_watermark_checkpoint_interval_ms;
+        let may_write = log.written() < log.end() || deadline.is_some_and(|at| at < periodic);
+        if may_write && self.checkpoints.shortened.contains(&replica.partition.id()) {
+            self.write_high_watermarks(effects);
         }
     }
 

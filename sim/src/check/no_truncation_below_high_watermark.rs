@@ -139,8 +139,7 @@ impl Check for NoTruncationBelowHighWatermark {
                 || scene.excuses_misread_cut(partition, node)
                 || why == TruncateReason::Diverged
                     && !scene.setup.demands(INFO.name)
-                    && (scene.may_forget_epochs_from(partition, to)
-                        || !cuts_committed && scene.has_diverged(partition, node))
+                    && scene.may_forget_epochs_from(partition, to)
                 || !cuts_own && scene.excuses_cut_in(partition, replica.epoch, first_gone)
         });
         found.report_unless(excuse, INFO.name, |n| {

@@ -157,21 +157,6 @@ mod tests {
         }
     }
 
-    /// After another restart, the checkpoint from before the loss puts the high watermark of broker 1 behind its own record @1.
-    #[test]
-    fn a_replica_may_truncate_only_rewritten_records_below_its_high_watermark() {
-        for (registers, to, fired) in [(false, 1, 0), (false, 0, 1), (true, 1, 1)] {
-            let mut bench = Bench::of("no_truncation_below_high_watermark").begun();
-            bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]).replicated(1, 1, 8, &[2, 3]);
-            bench.hw(1, 1, 2, &[1, 2, 3]).stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 1, Some(7));
-            if registers {
-                bench.receives_broker_epoch(1);
-            }
-            bench.append(b(1), Leader, 1, 1, 9).elect(2, 2, &[1, 2, 3]).leads(2, 2);
-            assert_eq!(bench.follows(1, 2, 2).truncate(1, to, 2).fired(), fired, "{registers}, {to}");
-        }
-    }
-
     /// Broker 1 has another record @0. Broker 3 has another record @1, which was never lost.
     #[test]
     fn a_replica_may_differ_only_from_a_lost_offset_on() {
