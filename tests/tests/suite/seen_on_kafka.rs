@@ -83,7 +83,7 @@ fn a_controller_remembers_its_successor_after_a_controlled_shutdown() {
 
 #[test]
 fn a_fetch_timeout_below_the_fetch_wait_deposes_the_leader_of_an_idle_quorum() {
-    let mut it = scenario("regressions/fetch-timeout-is-shorter-than-an-idle-fetch");
+    let mut it = scenario("elections/fetch-timeout-is-shorter-than-an-idle-fetch");
     assert!(Timeline::of(&it).count("controller.elected") > 3);
     it.topology.controller_config.insert("controller.quorum.fetch.max.wait.ms".into(), Setting("200".into()));
     assert_eq!(Timeline::of(&it).count("controller.elected"), 1);

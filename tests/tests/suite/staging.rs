@@ -34,7 +34,7 @@ fn a_quorum_timeout_is_raised_only_if_it_relies_on_a_shorter_fetch_wait() {
     assert_eq!(for_kafka.topology.controller_config[TIMEOUT].0, "700");
     assert_eq!(left_out.matches(&format!("{TIMEOUT}=400")).count(), 1, "{left_out}");
     let (for_kafka, _) =
-        staged(&trial_tests::scenario("regressions/fetch-timeout-is-shorter-than-an-idle-fetch"));
+        staged(&trial_tests::scenario("elections/fetch-timeout-is-shorter-than-an-idle-fetch"));
     assert_eq!(for_kafka.topology.controller_config[TIMEOUT].0, "400");
 }
 
