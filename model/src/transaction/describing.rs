@@ -19,7 +19,8 @@ impl TransactionCoordinator {
             return Err(ErrorCode::CoordinatorLoadInProgress);
         }
         let known = self.shard.committed().get(id).ok_or(ErrorCode::TransactionalIdNotFound)?;
-        let partitions = self.ending.get(id).map_or(&known.partitions, |ending| &ending.missing);
+        let ending = self.ending.get(id).or_else(|| self.fenced.get(id));
+        let partitions = ending.map_or(&known.partitions, |ending| &ending.missing);
         Ok(DescribedTransaction {
             state: known.state,
             timeout: known.timeout,

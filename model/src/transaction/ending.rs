@@ -53,6 +53,7 @@ impl TransactionCoordinator {
             missing: known.partitions.clone(),
             unsent: known.partitions.clone(),
         };
+        self.fenced.remove(id);
         self.ending.insert(id.clone(), ending);
         self.complete_ended(cx);
     }
@@ -102,6 +103,11 @@ impl TransactionCoordinator {
         let same = |ending: &&mut Ending| {
             by_id || (ending.producer, ending.epoch) == (marker.producer, marker.epoch)
         };
+        if let Some(fenced) = self.fenced.get_mut(id).filter(same)
+            && matches!(error, None | Some(ErrorCode::UnsupportedVersion))
+        {
+            fenced.missing.remove(partition);
+        }
         let Some(ending) = self.ending.get_mut(id).filter(same) else { return };
         match error {
             None | Some(ErrorCode::UnsupportedVersion) => {
@@ -117,7 +123,7 @@ impl TransactionCoordinator {
                 self.complete_ended(cx);
             }
             Some(ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced) => {
-                self.ending.remove(id);
+                self.fenced.extend(self.ending.remove(id).map(|ending| (id.clone(), ending)));
             }
             // BUG(transaction-marker-not-retried, none: a mutant): waits for the marker, but does not send it again.
             Some(_) if cx.museum.has(Bug::TransactionMarkerNotRetried) => {}

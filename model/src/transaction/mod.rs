@@ -141,6 +141,8 @@ pub struct TransactionCoordinator {
     forgotten: Vec<Offset>,
     /// The transactions whose markers are being written.
     ending: FlatMap<TransactionalId, Ending>,
+    /// Those that it has left to a newer coordinator or producer. Only DescribeTransactions shows them.
+    fenced: FlatMap<TransactionalId, Ending>,
     timers: Deadlines<Timer>,
     /// Whether the whole log is loaded. Until then requests are refused.
     active: bool,
@@ -175,6 +177,7 @@ impl TransactionCoordinator {
             forgets_late_writes: false,
             forgotten: Vec::new(),
             ending: FlatMap::new(),
+            fenced: FlatMap::new(),
             timers: Deadlines::new(),
             active: false,
         }

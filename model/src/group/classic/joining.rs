@@ -110,6 +110,10 @@ impl Coordinator {
                 self.join_static(caller, node, request, instance, cx);
             }
             (true, None) => return self.join_dynamic(caller, node, request, cx),
+            // Only a dynamic member gets its id first. Kafka's coordinator throws an exception, and the id stays valid.
+            (false, Some(_)) if group.pending.contains(&request.member) => {
+                return Err((ErrorCode::UnknownServerError, MemberId::default()));
+            }
             (false, _) => {
                 if let Err(error) = self.rejoin(caller, node, &request, cx) {
                     return Err((error, request.member));
@@ -284,9 +288,6 @@ impl Coordinator {
         let (group_id, id) = (&request.group, &request.member);
         let Some(group) = self.classic.get_mut(group_id) else { return Err(ErrorCode::UnknownMemberId) };
         if group.pending.remove(id) {
-            if request.instance.is_some() {
-                return Err(ErrorCode::UnknownMemberId);
-            }
             self.add_member(caller, node, request, id.clone(), cx);
             return Ok(());
         }
