@@ -565,9 +565,8 @@ impl Broker {
             }
         }
         held.log.overstate_stable_offsets(&transactional);
-        // The leader's log starts inside a batch, and this log ends there. Kafka gives the partition up until the next leader epoch.
+        // This log ends inside a batch of the leader. Kafka gives the partition up until the next leader epoch.
         if failed == Some(ErrorCode::OffsetOutOfRange)
-            && fetched.log_start == held.log.end()
             && held.log.start() < held.log.end()
             && !self.past.is_lasting
         {

@@ -130,6 +130,7 @@ impl Check for ConsumersReachTheEnd {
                     || scene.stops_consumers(known, at)
                     || unread.is_none()
                     || is_hidden
+                    || scene.waits_for_half_a_batch(known, at)
                     || scene.excuses_restoration(INFO.name, client.node, partition.id)
                     || !is_led(scene, known)
                     || scene.waits_for_former_epoch(client.node, known)

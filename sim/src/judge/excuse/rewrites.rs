@@ -182,12 +182,12 @@ impl Partition {
         self.restarts.rewrites.iter().any(|it| it.was_copied || differs())
     }
 
-    /// Whether the leader has a batch that begins before `offset` and ends behind it.
-    fn has_batch_across(&self, offset: Offset) -> bool {
+    /// Whether one batch of the leader has the records at `first` and at `last`.
+    fn has_in_one_batch(&self, first: Offset, last: Offset) -> bool {
         let leader = self.truth.as_ref().and_then(|state| self.replica(state.leader?));
         let batch = |offset| self.committed_log.at(offset);
-        offset.before().and_then(batch).is_some_and(|last| Some(last) == batch(offset))
-            || leader.is_some_and(|leader| leader.tail.iter().any(|it| it.base < offset && offset < it.end))
+        batch(first).is_some_and(|it| Some(it) == batch(last))
+            || leader.is_some_and(|leader| leader.tail.iter().any(|it| it.base <= first && last < it.end))
     }
 }
 
@@ -220,7 +220,18 @@ impl Scene<'_> {
     pub(super) fn stops_at_rewrite(&self, partition: &Partition, node: NodeId) -> bool {
         self.grants_rewrite(partition, |it| {
             let end = partition.replica(node).map(|replica| replica.end);
-            end.is_some_and(|end| it.offsets.start < end && partition.has_batch_across(end))
+            end.is_some_and(|end| {
+                it.offsets.start < end
+                    && end.before().is_some_and(|last| partition.has_in_one_batch(last, end))
+            })
         })
+    }
+
+    /// Whether such a follower has left the high watermark inside the batch at `next`. A fetch returns only whole batches.
+    pub(crate) fn waits_for_half_a_batch(&self, partition: &Partition, next: Offset) -> bool {
+        let mark = partition.high_watermark;
+        next < mark
+            && partition.has_in_one_batch(next, mark)
+            && partition.replicas.iter().any(|it| it.end == mark && self.stops_at_rewrite(partition, it.node))
     }
 }
