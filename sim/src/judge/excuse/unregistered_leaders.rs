@@ -18,7 +18,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     is_bug: true,
     lasts: false,
     happens: "a coordinator loses records in a restart, and writes in its old leader epoch before it learns of its registration",
-    then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying, and consumers may wait before that batch. A KIP-848 group may leave a partition unassigned until it rebalances (not confirmed). Any restarted broker that leads so may corrupt its leader epoch cache, and truncate the records of later epochs",
+    then: "replicas differ at the lost offsets. A follower whose log ends inside a batch stops copying. Consumers may wait before that batch (not confirmed). A KIP-848 group may leave a partition unassigned until it rebalances (not confirmed). Any restarted broker that leads so may corrupt its leader epoch cache, and truncate the records of later epochs",
     ticket: "KIP-101",
     on_kafka: OnKafka::Seen("kafka/coordinator-writes-before-it-registers"),
 };
