@@ -39,6 +39,7 @@ pub(super) struct Pending {
     pub(super) group: GroupId,
     pub(super) member: MemberId,
     is_fetch: bool,
+    opens: bool,
     closes: bool,
     /// Whether it has asked for any records.
     has_read: bool,
@@ -66,6 +67,7 @@ impl Broker {
             group: request.group.clone(),
             member: request.member.clone(),
             is_fetch: fetch.is_some(),
+            opens: request.epoch == ShareAcknowledgeRequest::OPENS,
             closes: false,
             has_read: false,
             writes: 0,
@@ -232,7 +234,7 @@ impl Broker {
         if self.shares.pending.get(&connection).is_none_or(|it| it.writes > 0 || it.reads.is_some()) {
             return;
         }
-        let Some(Pending { caller, group, member, is_fetch, closes, has_read, mut response, .. }) =
+        let Some(Pending { caller, group, member, is_fetch, opens, closes, has_read, mut response, .. }) =
             self.shares.pending.remove(&connection)
         else {
             return;
@@ -245,7 +247,8 @@ impl Broker {
             for (partition, is_named) in session.partitions.iter_mut() {
                 let has_error =
                     response.partitions.iter().any(|it| it.partition == *partition && it.error.is_some());
-                if core::mem::replace(is_named, has_error) {
+                // A session does not remember the errors of its first response.
+                if core::mem::replace(is_named, has_error && !opens) {
                     response.of(*partition);
                 }
             }
