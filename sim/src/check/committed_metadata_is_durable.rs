@@ -52,6 +52,10 @@ fn judge(scene: Scene<'_>, found: &mut Found) {
         return;
     }
     let members = quorum.members();
+    // Kafka's only voter always commits first: `early_commits`. A dynamic quorum can begin or end with one.
+    if scene.setup.on_kafka && quorum.majority() == 1 {
+        return;
+    }
     let copies = log.replicas.iter().filter(|replica| members.contains(replica.node));
     let durable = copies.clone().filter(|replica| {
         // A snapshot has the records from before the log start.
@@ -97,6 +101,18 @@ mod tests {
         let mut bench = Bench::of(INFO.name);
         bench.metadata(1, 0, 1, 7).metadata(2, 0, 1, 7).flushed(c(1), METADATA, 1).metadata_hw(1, 1, 1, true);
         assert_eq!(bench.fired(), 1);
+    }
+
+    #[test]
+    fn only_a_single_voter_of_kafka_may_commit_before_the_flush() {
+        for (on_kafka, voters, fired) in [(true, 1, 0), (true, 2, 1), (false, 1, 1)] {
+            let mut bench = Bench::with(INFO.name, |it| {
+                it.on_kafka = on_kafka;
+                it.controllers.truncate(voters);
+            });
+            bench.metadata(1, 0, 1, 7).metadata_hw(1, 1, 1, true);
+            assert_eq!(bench.fired(), fired, "{on_kafka} {voters}");
+        }
     }
 
     #[test]

@@ -322,6 +322,8 @@ pub struct JudgeSetup {
     pub may_fail: Vec<NodeId>,
     /// Where the source code of the programs is.
     pub program_context: super::failure::ProgramContext,
+    /// Whether the servers are Apache Kafka's own.
+    pub on_kafka: bool,
     /// Who holds the metadata.
     pub coordination: Coordination,
     /// The quorum's voters, or the servers of ZooKeeper.

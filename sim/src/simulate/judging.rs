@@ -118,6 +118,7 @@ pub(super) fn judge_setup(
         spares: scenario.spares().iter().map(|it| it.id).collect(),
         consumer_session_timeout: broker.group_consumer_session_timeout_ms,
         share_session_timeout: broker.group_share_session_timeout_ms,
+        on_kafka: scenario.kafka.is_some(),
         has_tiny_batches: has_tiny_batches(topology, &broker),
         hiccups: super::calm::hiccups(scenario),
         programs: programs(scenario, |_| true).chain(scenario.verify.iter().map(|_| VERIFY)).collect(),
