@@ -235,3 +235,41 @@ impl Scene<'_> {
             && partition.replicas.iter().any(|it| it.end == mark && self.stops_at_rewrite(partition, it.node))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use trial_model::time::Timestamp;
+
+    use super::{Event, LeaderEpoch, Offset};
+    use crate::{judge::testing::*, trace::world_event::Stop};
+
+    /// Broker 1 loses @1, and writes a batch from there to `end`. Its followers keep their @1, so the high watermark stays at 2.
+    #[test]
+    fn a_consumer_may_wait_only_before_a_rewritten_batch_that_the_high_watermark_cuts() {
+        for (end, registers, waits_at) in [(3, false, vec![1]), (2, false, vec![]), (3, true, vec![])] {
+            let mut bench = Bench::of("consumers_reach_the_end").begun();
+            bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
+            bench.replicated(1, 1, 8, &[2, 3]);
+            bench.stop(b(1), Stop::PowerLoss).start(b(1)).recovered(1, 1, Some(7));
+            if registers {
+                bench.receives_broker_epoch(1);
+            }
+            let rewrite = Event::Appended {
+                partition: P,
+                role: Leader,
+                base: Offset(1),
+                end: Offset(end),
+                epoch: LeaderEpoch(1),
+                crc: 9,
+                producer: None,
+                control: false,
+                max_timestamp: Timestamp(0),
+            };
+            bench.say(b(1), rewrite).elect(1, 2, &[1, 2, 3]).leads(1, 2).hw(1, 2, 2, &[1, 2, 3]);
+            let scene = bench.judge.scene();
+            let partition = scene.cluster.partition(P).unwrap();
+            let excused = (0..=end).filter(|next| scene.waits_for_half_a_batch(partition, Offset(*next)));
+            assert_eq!(excused.collect::<Vec<_>>(), waits_at, "{end}, {registers}");
+        }
+    }
+}
