@@ -241,7 +241,10 @@ mod tests {
     use trial_model::time::Timestamp;
 
     use super::{Event, LeaderEpoch, Offset};
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::{
+        judge::testing::*,
+        trace::world_event::{Phase, Stop},
+    };
 
     /// Broker 1 loses @1, and writes a batch from there to `end`. Its followers keep their @1, so the high watermark stays at 2.
     #[test]
@@ -266,6 +269,14 @@ mod tests {
                 max_timestamp: Timestamp(0),
             };
             bench.say(b(1), rewrite).elect(1, 2, &[1, 2, 3]).leads(1, 2).hw(1, 2, 2, &[1, 2, 3]);
+            bench
+                .say(C1, Event::Assigned { partitions: vec![P] })
+                .read(C1, 0, P1, 0)
+                .phase(Phase::Settle)
+                .wait(5);
+            assert!(bench.unsettled().is_empty(), "`partitions_have_leaders` judges an unregistered leader");
+            bench.registered(1, 99).receives_broker_epoch(1).unfence(1);
+            assert_eq!(bench.unsettled().is_empty(), waits_at == [1], "{end}, {registers}");
             let scene = bench.judge.scene();
             let partition = scene.cluster.partition(P).unwrap();
             let excused = (0..=end).filter(|next| scene.waits_for_half_a_batch(partition, Offset(*next)));
