@@ -142,3 +142,35 @@ def reuses_acknowledged_sequence(run: Run) -> bool:
         elif received := re.match(r"#\d+ PRODUCE from ([\w-]+)(?!.*error=).* offset=", it.text):
             acknowledged |= pending.pop((it.node, received[1]), set())
     return run.lacks_requests()
+
+
+def kept_partition_is_not_fetched(run: Run) -> bool:
+    """An instance keeps a partition in its last rebalance, and sends requests for 30 s, but no Fetch of it."""
+    revoked: dict[str, set[str]] = {}
+    unfetched: dict[str, tuple[float, set[str]]] = {}
+    for it in run.events:
+        if told := re.search(r"root:(revoked|assigned): (.*)", it.text):
+            partitions = set(re.findall(r"\d+", told[2]))
+            if told[1] == "revoked":
+                revoked[it.node] = partitions
+            else:
+                unfetched[it.node] = it.seconds, partitions & revoked.pop(it.node, set())
+        elif it.kind == "program.request" and " FETCH " in it.text and it.node in unfetched:
+            unfetched[it.node][1].difference_update(re.findall(r"orders-(\d+)", it.text))
+    # After this error, kafka-python 3.0.9 never fetches from that broker again.
+    for it in run.matching("program.print", "UnknownBrokerIdError"):
+        unfetched.pop(it.node, None)
+    requests = {it.node: it.seconds for it in run.matching("program.request", "")}
+    return run.lacks_requests() or any(kept and at < requests[node] - 30 for node, (at, kept) in unfetched.items())
+
+
+def sends_behind_rejected_batch(run: Run) -> bool:
+    """A batch is rejected while a later one of its partition is in flight: no request lies between the responses."""
+    rejected: set[tuple[str, str]] = set()
+    for it in run.events:
+        if re.match(r"#\d+ PRODUCE ", it.text):
+            for partition, error in re.findall(r"; (\S+) (error=)?", it.text):
+                if it.kind == "program.response" and (it.node, partition) in rejected:
+                    return True
+                (rejected.add if error else rejected.discard)((it.node, partition))
+    return run.lacks_requests()

@@ -11,6 +11,7 @@ from evidence import (
     blocked_in,
     either,
     happened,
+    kept_partition_is_not_fetched,
     member_never_beats,
     member_never_fetches,
     member_only_fetches,
@@ -19,6 +20,7 @@ from evidence import (
     printed,
     responded,
     reuses_acknowledged_sequence,
+    sends_behind_rejected_batch,
     session_never_changes,
     stuck_in,
     validates_after_abort,
@@ -346,7 +348,10 @@ BUGS = [
         fixed="3.0.9",
         program=KAFKA_PYTHON_COMMITTER,
         failure=STALLS,
-        evidence=[printed(r"root:revoked: .*\b(\d+)\b.*\n(?:(?!.*root:).*\n)*.*root:assigned: .*\b\1\b")],
+        evidence=[
+            printed(r"root:revoked: .*\b(\d+)\b.*\n(?:(?!.*root:).*\n)*.*root:assigned: .*\b\1\b"),
+            kept_partition_is_not_fetched,
+        ],
     ),
     Bug(
         name="kafkajs-1361",
@@ -513,7 +518,7 @@ BUGS = [
         fixed="1.48.0",
         program=SARAMA_ORDERED_WRITER,
         failure="payments are out of order",
-        evidence=[printed(r"state change to \[retrying")],
+        evidence=[printed(r"state change to \[retrying"), sends_behind_rejected_batch],
     ),
     Bug(
         name="sarama-3191",
