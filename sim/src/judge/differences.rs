@@ -19,7 +19,7 @@ use super::{
     state::Cluster,
 };
 use crate::{
-    scenario::{Scenario, damage::Damage},
+    scenario::{Scenario, damage::Damage, file::ClusterChange},
     simulate::broker_config,
     trace::world_event::{Stop, WorldEvent},
 };
@@ -98,6 +98,12 @@ pub const DIFFERENCES: &[Difference] = &[
         },
     },
     Difference {
+        name: "index_flushes",
+        case: "a log has `flush.messages`, and a latency has a limit",
+        kafka: "Kafka also flushes two indexes, so a record waits for three flushes, not one",
+        shows: |scenario, scene| scene.history.touched.headroom.is_some() && sets_flush_messages(scenario),
+    },
+    Difference {
         name: "late_completions",
         case: "a fault hits an idle coordinator just after a transaction",
         kafka: "on Kafka the transaction may not be complete yet",
@@ -157,6 +163,21 @@ impl fmt::Display for Difference {
 /// The differences that a run of the model has touched.
 pub(crate) fn touched_by(scenario: &Scenario, scene: Scene<'_>) -> Vec<&'static Difference> {
     DIFFERENCES.iter().filter(|it| scenario.kafka.is_none() && (it.shows)(scenario, scene)).collect()
+}
+
+/// Whether a topic or a broker has that setting at some time.
+fn sets_flush_messages(scenario: &Scenario) -> bool {
+    let is_key = |key: &String| key == "flush.messages" || key == "log.flush.interval.messages";
+    let topology = &scenario.topology;
+    let of_topics = topology.topics.iter().chain(scenario.created_topics()).map(|it| &it.config);
+    let mut configs = of_topics.chain([&topology.broker_config]).chain(topology.node_config.values());
+    configs.any(|it| it.keys().any(is_key))
+        || scenario.admin_changes().any(|change| match change {
+            ClusterChange::TopicSettings(_, config) | ClusterChange::BrokerSettings(config) => {
+                config.keys().any(is_key)
+            }
+            _ => false,
+        })
 }
 
 impl Scene<'_> {

@@ -345,6 +345,30 @@ fn an_early_follower_is_announced_only_if_its_back_off_can_break_a_limit() {
     }
 }
 
+/// In the first case, Kafka 4.3.1 breaks the limit.
+#[test]
+fn index_flushes_are_announced_only_beside_a_limit() {
+    let file = root().join("tests/kafka/cases/flush-every-record.scenario.json");
+    let text = std::fs::read_to_string(file).expect("the scenario exists");
+    let without = text.replace(r#""flush.messages": 1"#, "");
+    let by_operator = |act: Value| {
+        let admin = json!({ "admin": { "name": "op", "steps": [{ "at": "3s", "do": act }] } });
+        without.replace(r#""workload": ["#, &format!(r#""workload": [{admin}, "#))
+    };
+    let (of_topic, of_brokers) =
+        (json!({ "flush.messages": 1 }), json!({ "log.flush.interval.messages": 1 }));
+    for (text, name) in [
+        (text.clone(), "index_flushes"),
+        (text.replace(r#"{"produce_latency": {"p50": "25ms"}}"#, ""), ""),
+        (without.clone(), ""),
+        (without.replace(r#""disk""#, &format!(r#""broker_config": {of_brokers}, "disk""#)), "index_flushes"),
+        (by_operator(json!({ "alter_topic": { "topic": "orders", "config": of_topic } })), "index_flushes"),
+        (by_operator(json!({ "alter_brokers": { "config": of_brokers } })), "index_flushes"),
+    ] {
+        assert_eq!(announced(&scenario::load(&text, &[]).expect("the scenario is valid")), name, "{text}");
+    }
+}
+
 #[test]
 fn a_jump_is_announced_only_for_the_clock_of_a_client() {
     for (node, name) in [("p", "client_clocks"), ("broker-1", "")] {
