@@ -5,16 +5,26 @@
 //!
 //! Start with `simulate`, which runs a scenario, and `world`, which surrounds the nodes.
 
+#[path = "../scenario/src/lib.rs"]
 pub mod scenario;
+#[path = "../world/src/lib.rs"]
 pub mod world;
+#[path = "../trace/src/lib.rs"]
 pub mod trace;
+#[path = "../judge/src/lib.rs"]
 pub mod judge;
+#[path = "../judge/src/check/mod.rs"]
 pub mod check;
 pub mod acted;
+#[path = "../trace/src/secrets/mod.rs"]
 pub mod secrets;
+mod redaction;
+#[path = "../scenario/src/words.rs"]
 pub mod words;
 
+#[path = "../world/src/cpu.rs"]
 mod cpu;
+#[path = "../scenario/src/family.rs"]
 pub mod family;
 pub mod panics;
 pub mod run;

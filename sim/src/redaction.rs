@@ -1,6 +1,6 @@
 //! Redacts the result of a run. Reports, summaries, repros and pages are made from it.
 
-use super::Secrets;
+use crate::secrets::Secrets;
 use crate::{
     Run,
     check::Violation,

@@ -6,13 +6,11 @@
 //! - `values`: which values are secret, and which of their parts.
 //! - `search`: finds them in a text, also escaped, encoded or cut off.
 //! - `events`: the events, on their way to the readers of the trace.
-//! - `result`: the result of a run.
 //! - `files`: the files that programs have written.
 
 pub mod values;
 mod search;
 mod events;
-mod result;
 mod files;
 
 use std::{

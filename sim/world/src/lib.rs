@@ -47,11 +47,13 @@ mod controls;
 mod combined;
 mod credentials;
 #[cfg_attr(not(feature = "wire"), path = "no_inputs.rs")]
+#[cfg_attr(feature = "wire", path = "../../guests/src/inputs.rs")]
 pub mod inputs;
 mod observers;
 mod pair;
 pub mod pods;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+#[path = "../../guests/src/programs/mod.rs"]
 mod programs;
 #[cfg(not(all(
     feature = "wire",
@@ -61,6 +63,7 @@ mod programs;
 #[path = "no_programs.rs"]
 mod programs;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+#[path = "../../guests/src/kafka/mod.rs"]
 mod kafka;
 #[cfg(not(all(
     feature = "wire",
@@ -70,10 +73,15 @@ mod kafka;
 #[path = "no_kafka.rs"]
 mod kafka;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+#[path = "../../guests/src/visit.rs"]
 pub mod visit;
+#[path = "../../guests/src/contacts.rs"]
 pub mod contacts;
+#[path = "../../guests/src/hang.rs"]
 pub mod hang;
+#[path = "../../guests/src/stall.rs"]
 pub mod stall;
+#[path = "../../guests/src/unready.rs"]
 pub mod unready;
 mod slot;
 mod tally;
