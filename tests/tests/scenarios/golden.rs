@@ -1,10 +1,9 @@
 //! Runs every scenario file, checks the verdict, and compares the golden trace. The second engine runs every sixth
 //! scenario, and all with `TRIAL_LONG`.
 //!
-//! The golden trace of a scenario is under `snapshots/`, with the same path. `snapshots/digests.txt` has the digest of
-//! each run, which covers more than the golden trace shows. A regression has only its digest.
-//! An unexpected difference is a bug, or shows that a change had
-//! more effects than intended.
+//! The golden trace of a scenario is under `snapshots/`, with the same path. A long trace is kept as an excerpt.
+//! `snapshots/digests.txt` has the digest of each whole run. A regression has only its digest.
+//! An unexpected difference is a bug, or shows that a change had more effects than intended.
 //!
 //! With `INSTA_UPDATE=always` the test writes the new traces and digests. `git diff snapshots` shows what changed.
 
@@ -20,6 +19,11 @@ use trial_tests::{
     accepts_new_texts, has_second_engine, load, name_of, root, run_with_golden, scenario_files, seed_of,
     verdict,
 };
+
+/// A golden trace with at most this many lines is kept whole.
+const WHOLE_LINES: usize = 300;
+/// How many lines of a longer trace are kept.
+const EXCERPT_LINES: usize = 100;
 
 /// The digests of the runs of this test, by scenario.
 static DIGESTS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
@@ -86,11 +90,30 @@ pub fn tests() -> Vec<Trial> {
             Err(format!("there is no {}", gone.join(", ")).into())
         }
     });
-    runs.chain([listed]).collect()
+    let excerpts = Trial::test("a long golden trace is kept from its first fault", || {
+        excerpts_begin_at_the_first_fault();
+        Ok(())
+    });
+    runs.chain([listed, excerpts]).collect()
+}
+
+const ACCEPT: &str = "if this is meant: INSTA_UPDATE=always cargo test --workspace --test scenarios";
+
+/// The failure of a run that has changed, with the commands that show the whole difference.
+fn changed(what: &str, path: &Path) -> Failed {
+    let file = path.strip_prefix(root()).unwrap_or(path).display();
+    let show = format!("cargo run -q -p trial -- trace show {file} --format jsonl");
+    format!(
+        "{what}; {ACCEPT}\n\
+         To see the whole difference:\n  \
+         {show} > /tmp/after.jsonl\n  \
+         {show} > /tmp/before.jsonl  # in a checkout without the change\n  \
+         diff /tmp/before.jsonl /tmp/after.jsonl"
+    )
+    .into()
 }
 
 fn check(path: &Path, name: &str, kept: Kept) -> Result<(), Failed> {
-    const ACCEPT: &str = "if this is meant: INSTA_UPDATE=always cargo test --workspace --test scenarios";
     let scenario = load(path);
     let seed = seed_of(&scenario);
     let run_on = |engine: Engine| match kept {
@@ -111,13 +134,13 @@ fn check(path: &Path, name: &str, kept: Kept) -> Result<(), Failed> {
     }
     let digest = run.digest.to_string();
     DIGESTS.lock().expect("no test panicked while it wrote").insert(name.to_owned(), digest.clone());
-    if kept == Kept::DigestAndTrace && !is_golden(&scenario, name, &golden) {
-        return Err(format!("the golden trace differs; {ACCEPT}").into());
+    if kept == Kept::DigestAndTrace && !is_golden(&scenario, name, &excerpt(&golden)) {
+        return Err(changed("the golden trace differs", path));
     }
     match known_digests().get(name) {
         _ if accepts_new_texts() => Ok(()),
         Some(known) if *known == digest => Ok(()),
-        Some(known) => Err(format!("the digest is {digest}, no longer {known}; {ACCEPT}").into()),
+        Some(known) => Err(changed(&format!("the digest is {digest}, no longer {known}"), path)),
         None => Err(format!("digests.txt lacks {digest} {name}; {ACCEPT}").into()),
     }
 }
@@ -131,6 +154,38 @@ fn is_outage(run: &Run) -> Result<(), String> {
     } else {
         Err(format!("an outage must break only requirements, but this breaks {broken:?}"))
     }
+}
+
+/// The part of a golden trace that is kept for review. The excerpt of a long trace begins at the first fault, or at the
+/// start of a run without faults. It begins earlier if the trace would end before the excerpt is full.
+fn excerpt(golden: &str) -> String {
+    let lines: Vec<&str> = golden.split_inclusive('\n').collect();
+    if lines.len() <= WHOLE_LINES {
+        return golden.to_owned();
+    }
+    // The columns are the time, the node and the kind of the event.
+    let first_fault = lines.iter().position(|line| line.split_whitespace().nth(2) == Some("fault.begin"));
+    let from = first_fault.unwrap_or(0).min(lines.len() - EXCERPT_LINES);
+    let to = from + EXCERPT_LINES;
+    let omitted =
+        |count: usize| if count == 0 { String::new() } else { format!("[lines omitted: {count}]\n") };
+    [omitted(from), lines[from..to].concat(), omitted(lines.len() - to)].concat()
+}
+
+fn excerpts_begin_at_the_first_fault() {
+    let events = |count: usize| "   1.000000 broker-1       node.start\n".repeat(count);
+    let fault = "   1.000000 nemesis        fault.begin        crash: broker-1\n";
+    let short = [&events(299), fault].concat();
+    assert_eq!(excerpt(&short), short);
+    assert_eq!(excerpt(&events(301)), events(100) + "[lines omitted: 201]\n");
+    assert_eq!(
+        excerpt(&[&events(150), fault, &events(200), fault].concat()),
+        ["[lines omitted: 150]\n", fault, &events(99), "[lines omitted: 102]\n"].concat()
+    );
+    assert_eq!(
+        excerpt(&[&events(400), fault, &events(9)].concat()),
+        ["[lines omitted: 310]\n", &events(90), fault, &events(9)].concat()
+    );
 }
 
 /// Compares a trace with the kept one, and prints the difference.
