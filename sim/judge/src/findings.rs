@@ -98,7 +98,7 @@ macro_rules! declare {
             findings: &[$($crate::check::Finding::$finding),*],
         };
 
-        $(pub(super) fn check() -> Box<dyn $watch> {
+        $(pub(crate) fn check() -> Box<dyn $watch> {
             Box::new($judge)
         })?
 

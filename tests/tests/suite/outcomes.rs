@@ -164,8 +164,11 @@ fn each_gap_of_apache_kafka_or_a_recording_leaves_its_rules_not_judged() {
 
 #[test]
 fn a_check_that_looks_at_the_end_needs_a_whole_run() {
+    let subjects = fs::read_dir(root().join("sim/judge/src/check")).unwrap();
+    let subjects: Vec<_> = subjects.map(|entry| entry.unwrap().path()).collect();
     for info in CATALOGUE {
-        let source = fs::read_to_string(root().join(format!("sim/src/check/{}.rs", info.name))).unwrap();
+        let mut files = subjects.iter().map(|subject| subject.join(format!("{}.rs", info.name)));
+        let source = files.find_map(|file| fs::read_to_string(file).ok()).expect("each check has a file");
         let looks = ["    fn finish(&mut self, ", "    fn conclude(", "    fn doubt("]
             .iter()
             .any(|it| source.contains(it));

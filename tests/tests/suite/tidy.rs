@@ -94,10 +94,10 @@ fn no_message_has_a_path_as_it_is() {
     }
 }
 
-/// `ls sim/src/check` lists exactly the checks.
+/// The folders in `sim/judge/src/check` hold exactly the checks.
 #[test]
 fn the_folder_of_checks_has_only_checks() {
-    for (path, _) in sources("sim/src/check") {
+    for (path, _) in sources("sim/judge/src/check") {
         let name = path.file_stem().expect("the file has a name").to_string_lossy().into_owned();
         let known = name == "mod" || CATALOGUE.iter().any(|check| check.name == name);
         assert!(known, "{} is no check: its place is elsewhere", path.display());

@@ -145,6 +145,12 @@ const MOVED: &[(&str, &str)] = &[
 
 /// The path that a source file had in the first release.
 pub(crate) fn first_home(path: &str) -> String {
+    // In the first release, all checks were in one folder.
+    if let Some((_subject, file)) =
+        path.strip_prefix("sim/judge/src/check/").and_then(|it| it.split_once('/'))
+    {
+        return format!("sim/src/check/{file}");
+    }
     let moved = MOVED.iter().find_map(|(now, then)| Some(format!("{then}{}", path.strip_prefix(now)?)));
     moved.unwrap_or_else(|| path.to_string())
 }
@@ -237,6 +243,10 @@ mod tests {
         assert_ne!(panic("model/src/broker/isr.rs:12:3"), panic("model/src/broker/fetch.rs:12:3"));
         // `batch.rs` was in another folder in the first release.
         assert_eq!(panic("model/src/log/batch.rs:12:3"), panic("model/src/record/batch.rs:12:3"));
+        assert_eq!(
+            panic("sim/src/check/isr_is_full.rs:12:3"),
+            panic("sim/judge/src/check/partition/isr_is_full.rs:12:3")
+        );
     }
 
     #[test]

@@ -1,182 +1,40 @@
-//! The checks: what must hold in every run. Each file has one check, and this file lists them all.
+//! The checks: what must hold in every run. Each file has one check, each folder a subject, and this file lists them all.
 //!
 //! The engine passes the judge every event of the nodes and of the simulated world. The judge keeps the state of the
 //! cluster (`state`) and of the clients (`history`) and asks the checks that listen to the event. Events of different
 //! nodes come in a fixed order, `(at, node, nth)`, so that a verdict does not depend on the order in which nodes ran.
 //!
-//! To add a check, write its file in this folder, declare it, and add its name to the list below. "Adding a check" in
-//! `docs/internals/extending.md` has all steps; `epochs_increase.rs` is a small example.
+//! To add a check, write its module in the folder of its subject, and add its name to the list below. "Adding a check" in
+//! `docs/internals/extending.md` has all steps; `controller/epochs_increase.rs` is a small example.
 
-mod acked_offset_holds_the_record;
-mod acked_records_are_read;
-mod acked_records_are_readable;
-mod acks_all_needs_min_insync;
-mod brokers_are_unfenced;
-mod candidates_have_all_committed;
-mod clients_make_progress;
-mod clients_recover;
-mod commits_are_fenced;
-mod commits_follow_processing;
-mod committed_metadata_is_durable;
-mod committed_offsets_are_kept;
-mod only_unused_offsets_expire;
-mod committed_offsets_never_go_back;
-mod committed_records_exist;
-mod compaction_keeps_newest;
-mod only_old_records_expire;
-mod deleted_records_stay_deleted;
-mod consumers_reach_the_end;
-mod controller_is_active;
-mod controller_state_is_valid;
-mod coordinator_state_matches_log;
-mod coordinators_are_there;
-mod end_offsets_never_decrease;
-mod epoch_and_offset_name_one_record;
-mod epoch_cache_matches_log;
-mod epochs_increase;
-mod fenced_members_were_replaced;
-mod members_leave_for_a_reason;
-mod follower_high_watermark_is_shared;
-mod generations_only_grow;
-mod groups_become_stable;
-mod groups_begin_where_they_committed;
-mod groups_process_every_record;
-mod high_watermark_in_bounds;
-mod isr_is_full;
-mod isr_members_agree;
-mod leader_has_all_committed;
-mod leaders_step_down;
-mod leaders_fence_followers;
-mod joining_replicas_have_caught_up;
-mod log_offsets_increase;
-mod maximal_isr_covers_isr;
-mod metadata_converges;
-mod metadata_images_agree;
-mod metadata_log_agrees;
-mod metadata_never_goes_back;
-mod no_aborted_reads;
-mod no_duplicates;
-mod no_hanging_transactions;
-mod no_panics;
-mod no_phantom_records;
-mod no_skipped_records;
-mod consumers_notice_truncation;
-mod no_torn_transactions;
-mod no_truncation_below_high_watermark;
-mod no_uncommitted_reads;
-mod nodes_stay_up;
-mod one_coordinator_per_group;
-mod one_isr_proposal_in_flight;
-mod one_owner_per_partition;
-mod one_value_per_offset;
-mod partition_epochs_are_valid;
-mod partitions_have_leaders;
-mod producer_epochs_only_grow;
-mod producer_ids_are_unique;
-mod producer_state_matches_log;
-mod producers_are_remembered;
-mod producers_fail_for_a_reason;
-mod programs_can_run;
-mod programs_do_not_fail;
-mod verify_passes;
-mod inputs_arrive;
-mod services_recover;
-mod quorum_elects_leader;
-mod quorum_high_watermark_is_monotone;
-mod quorum_leader_has_all_committed;
-mod quorum_leader_has_majority;
-mod quorum_roles_are_valid;
-mod reads_never_go_back;
-mod resets_follow_the_policy;
-mod reads_stay_in_bound;
-mod rebalances_are_bounded;
-mod recovery_keeps_flushed;
-mod recovery_keeps_undamaged;
-mod replicas_agree;
-mod results_count_once;
-mod mirror_skips_nothing;
-mod sends_keep_their_order;
-mod shutdown_completes;
-mod single_controller_per_epoch;
-mod single_leader_per_epoch;
-mod snapshot_covers_log_start;
-mod stable_groups_are_reconciled;
-mod stores_count_once;
-mod quotas_are_kept;
-mod decisions_follow_acls;
-mod servers_agree_on_acls;
-mod sessions_end;
-mod shared_records_stay_done;
-mod shared_records_have_one_owner;
-mod share_groups_keep_their_start;
-mod share_groups_skip_nothing;
-mod deliveries_are_counted;
-mod last_delivery_is_alone;
-mod share_locks_end;
-mod acknowledgements_get_outcomes;
-mod share_groups_finish;
-mod share_state_is_pruned;
-mod valid_credentials_are_accepted;
-mod refused_clients_recover;
-mod transactions_end_one_way;
-mod unclean_replica_is_excluded;
-mod voters_catch_up;
-mod writes_are_available;
-mod planned_operations_are_brief;
-mod writes_complete;
-mod zookeeper_has_one_history;
-mod zookeeper_commits_are_durable;
-mod zookeeper_keeps_client_order;
-mod ephemerals_end_with_sessions;
-mod watches_fire_before_new_data;
-mod deposed_controllers_change_nothing;
-mod brokers_obey_newest_controller;
-mod zookeeper_elects_leader;
-mod reassignments_keep_min_insync;
-mod only_lagging_replicas_are_throttled;
-mod dynamic_settings_apply;
-mod failed_directory_takes_only_its_replicas;
-mod brokers_support_the_features;
-mod failed_directories_are_noticed;
-mod log_moves_end;
-mod reassignments_end;
-mod operators_finish;
-mod controllers_replay_first;
-mod leaders_adopt_committed_isr;
-mod only_retries_are_duplicates;
-mod coordinators_decide_once;
-mod leaders_guard_transactions;
-mod broken_transactions_abort;
-mod pending_offsets_are_fenced;
-mod nodes_do_not_spin;
-mod requests_are_answered;
-mod accepted_requests_take_effect;
-mod refusals_have_a_cause;
-mod files_match_logs;
-mod logs_are_maintained;
-mod preferred_leaders_return;
-mod transactions_time_out;
-mod records_are_found_by_time;
-mod requests_time_out;
-mod limits_are_kept;
-mod clients_keep_their_pace;
-mod sends_get_outcomes;
-mod operators_learn_the_outcome;
-mod fetches_are_served;
-mod events_match_messages;
-mod servers_do_their_duties;
-mod group_state_is_valid;
-mod members_expire_on_time;
-mod members_follow_the_protocol;
-mod batches_leave_on_time;
-mod client_state_is_valid;
-mod zookeeper_keeps_in_touch;
-pub(crate) mod mirror_keeps_up;
+mod partition;
+mod log;
+mod broker;
+mod controller;
+mod quorum;
+mod zookeeper;
+mod producer;
+mod consumer;
+mod transaction;
+mod group;
+mod share;
+mod security;
+mod admin;
+mod mirror;
+mod client;
+mod node;
+mod program;
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use trial_model::{event::EventNames, time::Instant, units::NodeId};
 
+pub(crate) use self::mirror::mirror_keeps_up;
+// A check names another one without its folder: each folder imports all of these.
+use self::{
+    admin::*, broker::*, client::*, consumer::*, controller::*, group::*, log::*, mirror::*, node::*,
+    partition::*, producer::*, program::*, quorum::*, security::*, share::*, transaction::*, zookeeper::*,
+};
 pub use crate::judge::{
     Judge,
     evidence::{Cited, Evidence, Wait},

@@ -32,7 +32,7 @@ struct WritesComplete {
 }
 
 /// Whether a partition has enough serving replicas for acks=all. The partition need not have a leader.
-pub(super) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
+pub(crate) fn is_writable(scene: Scene<'_>, partition: &Partition) -> bool {
     let Some(state) = &partition.truth else { return false };
     let serves =
         |node| scene.cluster.serves_replica(node, partition.id) && !scene.waits_at_damage(partition, node);
@@ -140,7 +140,7 @@ impl Check for WritesComplete {
 
 /// Whether the cluster can serve every client: the controllers can decide, and each partition has a leader and enough
 /// replicas. One that is stranded holds up only the clients that need it.
-pub(super) fn is_healthy(scene: Scene<'_>) -> bool {
+pub(crate) fn is_healthy(scene: Scene<'_>) -> bool {
     let serves =
         |it: &Partition| it.deleted || (is_led(scene, it) && is_writable(scene, it)) || scene.is_stranded(it);
     can_elect(scene) && scene.cluster.partitions.iter().all(serves)

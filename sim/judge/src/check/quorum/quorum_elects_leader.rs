@@ -16,7 +16,7 @@ declare! {
 struct QuorumElectsLeader;
 
 /// Whether enough voters run to elect a leader.
-pub(super) fn can_elect(scene: Scene<'_>) -> bool {
+pub(crate) fn can_elect(scene: Scene<'_>) -> bool {
     scene.cluster.quorum.can_elect()
 }
 

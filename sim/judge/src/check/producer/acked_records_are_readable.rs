@@ -33,7 +33,7 @@ impl Check for AckedRecordsAreReadable {
 
 /// Whether a record must not be lost: it was acknowledged with acks=all, or the scenario demands this check of every
 /// producer.
-pub(super) fn is_binding(scene: Scene<'_>, sent: &SentRecord) -> bool {
+pub(crate) fn is_binding(scene: Scene<'_>, sent: &SentRecord) -> bool {
     let lesson = scene.setup.demands(INFO.name);
     sent.outcome == SendOutcome::Acked
         && sent.acked_at.is_some()
@@ -44,7 +44,7 @@ pub(super) fn is_binding(scene: Scene<'_>, sent: &SentRecord) -> bool {
 ///
 /// The audit reads every partition from its start. A record that it has passed and not read is lost. Without an audit,
 /// some consumer must have read past the record's offset, and no consumer may have read the record.
-pub(super) fn is_lost(scene: Scene<'_>, sent: &SentRecord) -> bool {
+pub(crate) fn is_lost(scene: Scene<'_>, sent: &SentRecord) -> bool {
     if !is_binding(scene, sent) {
         return false;
     }

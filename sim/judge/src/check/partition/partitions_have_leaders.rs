@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Scene, Violation, declare};
-pub(super) use crate::judge::scene::is_led;
+pub(crate) use crate::judge::scene::is_led;
 use crate::{
     judge::{excuse::NewDisks, state::Partition},
     trace::world_event::WorldEvent,
@@ -27,7 +27,7 @@ struct PartitionsHaveLeaders {
 }
 
 /// Whether a replica that may lead is on an unfenced broker.
-pub(super) fn can_be_led(scene: Scene<'_>, partition: &Partition) -> bool {
+pub(crate) fn can_be_led(scene: Scene<'_>, partition: &Partition) -> bool {
     let serves = |node| {
         scene.cluster.serves_replica(node, partition.id)
             && !scene.cluster.broker(node).is_some_and(|broker| broker.leaving)
