@@ -3,6 +3,8 @@
 //! An event is a fact that a node states about itself, once it has happened. Checks judge events, triggers
 //! wait for them and traces print them. All of them use the same name for a kind of event, such as
 //! `hw.advance`. The events of two nodes may contradict each other. The checks have to find that.
+//!
+//! An event is declared once, in the list below. `event/kind.rs` describes the form of an entry.
 
 mod data;
 mod exchange;
@@ -19,19 +21,25 @@ use core::{
 
 use serde::{Deserialize, Serialize};
 
+use self::{
+    kind::{Subject, events},
+    text::{MaybeError, MaybeOffset, Millis, Named},
+};
 use crate::{
     config::Release,
     disk::{DiskError, DiskId, DiskSet},
+    printable::printable,
     protocol::{
         ApiKey, ErrorCode, TopicName,
         api::zookeeper::{SessionId, WatchKind, ZnodeEvent, Zxid},
+        features::NamedLevel,
         produce::Acks,
         quotas::QuotaKind,
         share::{Acknowledgement, StateBatch},
         transactions::{TransactionResult, TransactionState, TransactionVersion},
     },
     record::batch::ProducerStamp,
-    security::{AccessDecision, Acl, AuthFailure, Credentials, PasswordVersion, ScramMechanism},
+    security::{AccessDecision, Acl, AuthFailure, Credentials, Mechanism, PasswordVersion, ScramMechanism},
     time::Timestamp,
     units::{
         BrokerEpoch, DirectoryId, GroupId, Incarnation, InstanceId, LeaderEpoch, MemberId, NodeId, NodeSet,
@@ -48,7 +56,7 @@ pub use self::{
         TransactionCall, TruncateReason, Uncleanable,
     },
     exchange::{ConnectionFailure, Exchange, MessageFields, PartitionFields},
-    kind::{EventKind, Reporter},
+    kind::Reporter,
     text::EventText,
     zookeeper::{AppliedTransaction, SessionState, SyncKind, ZooKeeperCall, ZooKeeperRole},
 };
@@ -77,15 +85,11 @@ impl EventNames for NumbersAsNames {
     }
 }
 
-/// A fact that a node states about itself.
-///
-/// Each variant has a number of its own. Trace digests contain it, so variants can stand in any order. A new variant
-/// gets the next free number.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[repr(u8)]
-pub enum Event {
-    /// `leader.start`: A broker begins to lead a partition.
-    LeaderStarted {
+events! {
+    text(f, n);
+
+    /// A broker begins to lead a partition.
+    LeaderStarted = 1, "leader.start" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -96,9 +100,14 @@ pub enum Event {
         high_watermark: Offset,
         /// The ISR according to the controller.
         isr: NodeSet,
-    } = 1,
-    /// `follower.start`: A broker begins to follow a partition's leader.
-    FollowerStarted {
+    } => write!(
+        f,
+        "{} epoch {epoch} from {log_end}, hw {high_watermark}, isr {isr}",
+        Named(n, partition)
+    );
+
+    /// A broker begins to follow a partition's leader.
+    FollowerStarted = 2, "follower.start" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -107,16 +116,18 @@ pub enum Event {
         leader: Option<NodeId>,
         /// The log end offset.
         log_end: Offset,
-    } = 2,
-    /// `replica.stop`: A broker no longer has a replica of a partition.
-    ReplicaStopped {
+    } => write!(f, "{} epoch {epoch} leader {} from {log_end}", Named(n, partition), Named(n, leader));
+
+    /// A broker no longer has a replica of a partition.
+    ReplicaStopped = 3, "replica.stop" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// Whether the log is deleted, too.
         deleted: bool,
-    } = 3,
-    /// `log.append`: A replica adds a batch to its log, in memory.
-    Appended {
+    } => write!(f, "{}{}", Named(n, partition), if *deleted { " deleted" } else { "" });
+
+    /// A replica adds a batch to its log, in memory.
+    Appended = 4, "log.append" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The replica's role.
@@ -135,24 +146,26 @@ pub enum Event {
         control: bool,
         /// The greatest timestamp in the batch.
         max_timestamp: Timestamp,
-    } = 4,
-    /// `log.write`: A log is written to the page cache up to an offset: these records survive a crash of the
-    /// process.
-    Written {
+    } => write!(f, "{} @{base}..{end} epoch {epoch}", Named(n, partition));
+
+    /// A log is written to the page cache up to an offset: these records survive a crash of the process.
+    Written = 5, "log.write" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// One past the last written record.
         end: Offset,
-    } = 5,
-    /// `log.flush`: A log is flushed up to an offset: these records survive a power failure.
-    Flushed {
+    } => write!(f, "{} to {end}", Named(n, partition));
+
+    /// A log is flushed up to an offset: these records survive a power failure.
+    Flushed = 6, "log.flush" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// One past the last flushed record.
         end: Offset,
-    } = 6,
-    /// `log.truncate`: A replica truncates its log.
-    Truncated {
+    } => write!(f, "{} to {end}", Named(n, partition));
+
+    /// A replica truncates its log. The reason is the one that the replica believes in.
+    Truncated = 7, "log.truncate" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The log end before.
@@ -163,16 +176,18 @@ pub enum Event {
         why: TruncateReason,
         /// The replica's high watermark before the truncation.
         high_watermark: Offset,
-    } = 7,
-    /// `log.roll`: A log begins a new segment.
-    SegmentRolled {
+    } => write!(f, "{} {from} → {to} ({})", Named(n, partition), why);
+
+    /// A log begins a new segment.
+    SegmentRolled = 8, "log.roll" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The base offset of the new segment.
         base: Offset,
-    } = 8,
-    /// `log.start`: The start of a log moves: earlier records can no longer be read.
-    LogStartMoved {
+    } => write!(f, "{} at {base}", Named(n, partition));
+
+    /// The start of a log moves: earlier records can no longer be read.
+    LogStartMoved = 9, "log.start" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The log start before.
@@ -181,9 +196,10 @@ pub enum Event {
         to: Offset,
         /// The reason.
         why: LogStartReason,
-    } = 9,
-    /// `log.recover`: A log was recovered from the disk after a start.
-    Recovered {
+    } => write!(f, "{} {from} → {to} ({})", Named(n, partition), why);
+
+    /// A log was recovered from the disk after a start.
+    Recovered = 10, "log.recover" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The log start offset.
@@ -202,18 +218,27 @@ pub enum Event {
         last_epoch: Option<LeaderEpoch>,
         /// The CRC of its last batch. A batch that a producer sends again to another leader has the same CRC.
         last_crc: Option<u32>,
-    } = 10,
-    /// `log.cleaning`: A cleaning of a log begins.
-    LogCleaning {
+    } => {
+        let clean = if *clean { " clean" } else { "" };
+        write!(f, "{} {start}..{end}{clean}, {cut} bytes truncated", Named(n, partition))?;
+        // The truncation comes first: it explains the number before.
+        let truncated = damage.0.iter().filter(|it| it.to.is_none());
+        let mut all = truncated.chain(damage.0.iter().filter(|it| it.to.is_some()));
+        all.try_for_each(|damage| write!(f, "{damage}"))
+    };
+
+    /// A cleaning of a log begins.
+    LogCleaning = 81, "log.cleaning" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The start of the dirty part.
         from: Offset,
         /// The end of the dirty part.
         to: Offset,
-    } = 81,
-    /// `log.cleaned`: A cleaning of a log has ended: only the newest record of each key is left.
-    LogCleaned {
+    } => write!(f, "{} {from}..{to}", Named(n, partition));
+
+    /// A cleaning of a log has ended: only the newest record of each key is left.
+    LogCleaned = 78, "log.cleaned" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The start of the dirty part. The part before it was cleaned, too.
@@ -224,17 +249,18 @@ pub enum Event {
         kept: u64,
         /// The number of removed records.
         dropped: u64,
-    } = 78,
-    /// `log.uncleanable`: A log cannot be compacted, and stays as it is.
-    LogUncleanable {
+    } => write!(f, "{} {from}..{to}, {kept} kept, {dropped} dropped", Named(n, partition));
+
+    /// A log cannot be compacted, and stays as it is.
+    LogUncleanable = 79, "log.uncleanable" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The reason.
         why: Uncleanable,
-    } = 79,
-    /// `hw.advance`: A leader advances its high watermark: records below it are committed, and consumers may
-    /// read them.
-    HighWatermarkAdvanced {
+    } => write!(f, "{} ({})", Named(n, partition), why);
+
+    /// A leader advances its high watermark: records below it are committed, and consumers may read them.
+    HighWatermarkAdvanced = 11, "hw.advance" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -247,9 +273,10 @@ pub enum Event {
         isr: NodeSet,
         /// The log end offset.
         log_end: Offset,
-    } = 11,
-    /// `hw.adopt`: A follower learns its leader's high watermark.
-    HighWatermarkAdopted {
+    } => write!(f, "{} {from} → {to} on {isr}", Named(n, partition));
+
+    /// A follower learns its leader's high watermark.
+    HighWatermarkAdopted = 12, "hw.adopt" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -258,16 +285,18 @@ pub enum Event {
         to: Offset,
         /// The log end offset.
         log_end: Offset,
-    } = 12,
-    /// `hw.restore`: A replica starts with the high watermark from its checkpoint.
-    HighWatermarkRestored {
+    } => write!(f, "{} → {to}", Named(n, partition));
+
+    /// A replica starts with the high watermark from its checkpoint.
+    HighWatermarkRestored = 13, "hw.restore" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The high watermark, limited to the log end.
         to: Offset,
-    } = 13,
-    /// `lso.advance`: A leader advances the last stable offset of a partition with transactions.
-    LastStableOffsetAdvanced {
+    } => write!(f, "{} → {to}", Named(n, partition));
+
+    /// A leader advances the last stable offset of a partition with transactions.
+    LastStableOffsetAdvanced = 87, "lso.advance" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -276,9 +305,10 @@ pub enum Event {
         to: Offset,
         /// The high watermark.
         high_watermark: Offset,
-    } = 87,
-    /// `txn.begin`: A leader appends the first batch of a transaction to a partition.
-    TransactionBegan {
+    } => write!(f, "{} {to}, high watermark {high_watermark}", Named(n, partition));
+
+    /// A leader appends the first batch of a transaction to a partition.
+    TransactionBegan = 85, "txn.begin" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The producer id.
@@ -287,9 +317,10 @@ pub enum Event {
         epoch: ProducerEpoch,
         /// The offset of the batch.
         first: Offset,
-    } = 85,
-    /// `txn.marker`: A leader appends the end of a transaction to a partition.
-    MarkerAppended {
+    } => write!(f, "{} producer {producer} epoch {epoch} @{first}", Named(n, partition));
+
+    /// A leader appends the end of a transaction to a partition.
+    MarkerAppended = 86, "txn.marker" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The producer id.
@@ -304,9 +335,16 @@ pub enum Event {
         first: Option<Offset>,
         /// The offset of the marker.
         at: Offset,
-    } = 86,
-    /// `isr.propose`: A leader proposes another ISR to the controller.
-    IsrProposed {
+    } => {
+        write!(f, "{} producer {producer} epoch {epoch} {result} @{at}", Named(n, partition))?;
+        match first {
+            Some(first) => write!(f, ", began @{first}"),
+            None => f.write_str(", no records"),
+        }
+    };
+
+    /// A leader proposes another ISR to the controller.
+    IsrProposed = 14, "isr.propose" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -317,9 +355,10 @@ pub enum Event {
         from: NodeSet,
         /// The proposed ISR.
         to: NodeSet,
-    } = 14,
-    /// `isr.adopt`: A leader learns of the ISR that the controller has committed.
-    IsrAdopted {
+    } => write!(f, "{} {from} → {to}", Named(n, partition));
+
+    /// A leader learns of the ISR that the controller has committed.
+    IsrAdopted = 15, "isr.adopt" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -328,9 +367,10 @@ pub enum Event {
         partition_epoch: PartitionEpoch,
         /// The in-sync replicas.
         isr: NodeSet,
-    } = 15,
-    /// `isr.refuse`: An ISR proposal was rejected or got no response.
-    IsrProposalFailed {
+    } => write!(f, "{} {isr}", Named(n, partition));
+
+    /// An ISR proposal was rejected or got no response.
+    IsrProposalFailed = 16, "isr.refuse" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -339,20 +379,15 @@ pub enum Event {
         error: ErrorCode,
         /// Whether the leader tries again.
         retried: bool,
-    } = 16,
-    /// `isr.forget`: Metadata makes a leader forget its ISR proposal, which the controller may still accept.
-    IsrProposalForgotten {
-        /// The partition.
-        partition: TopicPartition,
-        /// The partition epoch of the metadata and of the proposal.
-        partition_epoch: PartitionEpoch,
-        /// The current ISR.
-        from: NodeSet,
-        /// The proposed ISR.
-        to: NodeSet,
-    } = 251,
-    /// `produce.answer`: A leader responds to a produce request for one partition.
-    ProduceAnswered {
+    } => write!(
+        f,
+        "{} {error}{}",
+        Named(n, partition),
+        if *retried { ", will be retried" } else { "" }
+    );
+
+    /// A leader responds to a produce request for one partition.
+    ProduceAnswered = 17, "produce.answer" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -367,19 +402,26 @@ pub enum Event {
         error: Option<ErrorCode>,
         /// The ISR that the controller has committed.
         isr: NodeSet,
-    } = 17,
-    /// `produce.duplicate`: A leader recognises a batch that it has already appended, and answers with the
-    /// offsets of the first copy.
-    DuplicateAnswered {
+    } => write!(f, "{} {}{}", Named(n, partition), MaybeOffset(base), MaybeError(error));
+
+    /// A leader recognises a batch that it has already appended, and responds with the offsets of the first copy.
+    DuplicateAnswered = 18, "produce.duplicate" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The producer id, epoch and sequence.
         producer: ProducerStamp,
         /// The offset of the first copy.
         base: Offset,
-    } = 18,
-    /// `fetch.read`: A broker or controller returns records to a fetch.
-    ReadServed {
+    } => write!(
+        f,
+        "{} producer {} sequence {} @{base}",
+        Named(n, partition),
+        producer.id,
+        producer.base_sequence
+    );
+
+    /// A broker or controller returns records to a fetch.
+    ReadServed = 19, "fetch.read" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The client or replica that fetches.
@@ -394,18 +436,20 @@ pub enum Event {
         end: Offset,
         /// The read limit: the high watermark for a consumer, the log end for a replica.
         bound: Offset,
-    } = 19,
-    /// `fetch.refuse`: A broker rejects the fetch of a partition.
-    FetchRefused {
+    } => write!(f, "{} @{from}..{end} to {}", Named(n, partition), Named(n, reader));
+
+    /// A broker rejects the fetch of a partition.
+    FetchRefused = 20, "fetch.refuse" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The client or replica that fetches.
         reader: NodeId,
         /// The error.
         error: ErrorCode,
-    } = 20,
-    /// `fetch.diverge`: A leader finds that a follower's log has diverged from its own.
-    DivergenceFound {
+    } => write!(f, "{} {error} to {}", Named(n, partition), Named(n, reader));
+
+    /// A leader finds that a follower's log has diverged from its own.
+    DivergenceFound = 21, "fetch.diverge" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The follower.
@@ -414,19 +458,22 @@ pub enum Event {
         epoch: LeaderEpoch,
         /// The end of that epoch in the leader's log.
         end: Offset,
-    } = 21,
-    /// `broker.state`: A broker changes its state.
-    BrokerStateChanged {
+    } => write!(f, "{} with {}: epoch {epoch} ends at {end}", Named(n, partition), Named(n, reader));
+
+    /// A broker changes its state.
+    BrokerStateChanged = 22, "broker.state" by Server {
         /// The new state.
         state: BrokerState,
-    } = 22,
-    /// `broker.register`: A broker is registered and learns its broker epoch.
-    BrokerEpochReceived {
+    } => write!(f, "{}", state);
+
+    /// A broker is registered and learns its broker epoch.
+    BrokerEpochReceived = 23, "broker.register" by Server {
         /// The broker epoch.
         epoch: BrokerEpoch,
-    } = 23,
-    /// `metadata.apply`: A broker or controller has applied committed metadata.
-    MetadataApplied {
+    } => write!(f, "epoch {epoch}");
+
+    /// A broker or controller has applied committed metadata.
+    MetadataApplied = 24, "metadata.apply" by Server {
         /// One past the last record that was applied.
         end: Offset,
         /// The quorum epoch of the last record.
@@ -435,31 +482,38 @@ pub enum Event {
         fingerprint: u64,
         /// Whether the metadata came from a snapshot.
         from_snapshot: bool,
-    } = 24,
-    /// `producer.id`: A broker gives a producer its id and epoch.
-    ProducerIdGiven {
+    } => write!(f, "to {end}{}", if *from_snapshot { " from a snapshot" } else { "" });
+
+    /// A broker gives a producer its id and epoch.
+    ProducerIdGiven = 25, "producer.id" by Server {
         /// The producer id.
         id: ProducerId,
         /// The producer epoch.
         epoch: ProducerEpoch,
         /// The producer.
         to: NodeId,
-    } = 25,
-    /// `controller.elected`: A controller becomes active: it leads the quorum and has replayed the metadata
-    /// log.
-    ControllerActivated {
+    } => write!(f, "{id} epoch {epoch} to {}", Named(n, to));
+
+    /// A controller becomes active: it leads the quorum and has replayed the metadata log.
+    ControllerActivated = 26, "controller.elected" by Server {
         /// The quorum epoch.
         epoch: LeaderEpoch,
         /// The end of the metadata that the controller has replayed.
         end: Offset,
-    } = 26,
-    /// `controller.resigned`: A controller is no longer active.
-    ControllerResigned {
+    } => {
+        // With ZooKeeper `end` is made from a zxid, and nothing was replayed. No metadata log is that long.
+        write!(f, "epoch {epoch}")?;
+        if end.0 >> 40 > 0 { Ok(()) } else { write!(f, ", replayed to {end}") }
+    };
+
+    /// A controller is no longer active.
+    ControllerResigned = 27, "controller.resigned" by Server {
         /// The quorum epoch.
         epoch: LeaderEpoch,
-    } = 27,
-    /// `topic.create`: A committed metadata record creates a topic.
-    TopicCreated {
+    } => write!(f, "epoch {epoch}");
+
+    /// A committed metadata record creates a topic.
+    TopicCreated = 28, "topic.create" by Server {
         /// The topic's id.
         topic: TopicId,
         /// The topic's name.
@@ -468,9 +522,10 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 28,
-    /// `topic.delete`: A committed metadata record deletes a topic.
-    TopicDeleted {
+    } => write!(f, "{name}");
+
+    /// A committed metadata record deletes a topic.
+    TopicDeleted = 29, "topic.delete" by Server {
         /// The topic's id.
         topic: TopicId,
         /// The topic's name.
@@ -479,9 +534,10 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 29,
-    /// `leader.elected`: A committed metadata record gives a partition another leader or leader epoch.
-    LeaderElected {
+    } => write!(f, "{name}");
+
+    /// A committed metadata record gives a partition another leader or leader epoch.
+    LeaderElected = 30, "leader.elected" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader before.
@@ -494,9 +550,19 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 30,
-    /// `isr.shrink`: A committed metadata record removes members from an ISR.
-    IsrShrunk {
+    } => write!(
+        f,
+        "{} {} → {} epoch {} isr {}{}",
+        Named(n, partition),
+        Named(n, from),
+        Named(n, &state.leader),
+        state.leader_epoch,
+        state.isr,
+        if *unclean { " unclean" } else { "" }
+    );
+
+    /// A committed metadata record removes members from an ISR.
+    IsrShrunk = 31, "isr.shrink" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The ISR before.
@@ -507,9 +573,10 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 31,
-    /// `isr.expand`: A committed metadata record adds members to an ISR.
-    IsrExpanded {
+    } => write!(f, "{} {from} → {}", Named(n, partition), state.isr);
+
+    /// A committed metadata record adds members to an ISR.
+    IsrExpanded = 32, "isr.expand" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The ISR before.
@@ -520,10 +587,10 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 32,
-    /// `partition.change`: A committed metadata record changes a partition in another way: it is new, or its
-    /// ELR changes.
-    PartitionChanged {
+    } => write!(f, "{} {from} → {}", Named(n, partition), state.isr);
+
+    /// A committed metadata record changes a partition in another way: it is new, or its ELR changes.
+    PartitionChanged = 33, "partition.change" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The new state.
@@ -532,9 +599,18 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 33,
-    /// `broker.registered`: A committed metadata record registers a broker with a new broker epoch.
-    BrokerRegistered {
+    } => write!(
+        f,
+        "{} leader {} epoch {} isr {} elr {}",
+        Named(n, partition),
+        Named(n, &state.leader),
+        state.leader_epoch,
+        state.isr,
+        state.elr
+    );
+
+    /// A committed metadata record registers a broker with a new broker epoch.
+    BrokerRegistered = 34, "broker.registered" by Server {
         /// The broker.
         broker: NodeId,
         /// The broker epoch.
@@ -547,9 +623,15 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 34,
-    /// `broker.fenced`: A committed metadata record fences a broker: it may not lead or be in an ISR.
-    BrokerFenced {
+    } => write!(
+        f,
+        "{} epoch {epoch}{}",
+        Named(n, broker),
+        if *clean { "" } else { ", no clean shutdown before" }
+    );
+
+    /// A committed metadata record fences a broker: it may not lead or be in an ISR.
+    BrokerFenced = 35, "broker.fenced" by Server {
         /// The broker.
         broker: NodeId,
         /// The broker epoch.
@@ -558,9 +640,10 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 35,
-    /// `broker.unfenced`: A committed metadata record unfences a broker: it may lead and be in ISRs.
-    BrokerUnfenced {
+    } => write!(f, "{} epoch {epoch}", Named(n, broker));
+
+    /// A committed metadata record unfences a broker: it may lead and be in ISRs.
+    BrokerUnfenced = 36, "broker.unfenced" by Server {
         /// The broker.
         broker: NodeId,
         /// The broker epoch.
@@ -569,9 +652,10 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 36,
-    /// `broker.leaving`: A committed metadata record puts a broker into controlled shutdown.
-    BrokerLeaving {
+    } => write!(f, "{} epoch {epoch}", Named(n, broker));
+
+    /// A committed metadata record puts a broker into controlled shutdown.
+    BrokerLeaving = 37, "broker.leaving" by Server {
         /// The broker.
         broker: NodeId,
         /// The broker epoch.
@@ -580,9 +664,10 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 37,
-    /// `producer.ids`: A committed metadata record gives a broker a block of producer ids.
-    ProducerIdsAllocated {
+    } => write!(f, "{} epoch {epoch}", Named(n, broker));
+
+    /// A committed metadata record gives a broker a block of producer ids.
+    ProducerIdsAllocated = 38, "producer.ids" by Server {
         /// The broker that gets the ids.
         broker: NodeId,
         /// The first id of the block.
@@ -593,9 +678,38 @@ pub enum Event {
         at: Offset,
         /// Whether the emitting node is the active controller.
         active: bool,
-    } = 38,
-    /// `feature.level`: A committed metadata record changes the level of a feature.
-    FeatureLevelChanged {
+    } => write!(f, "{first}..+{len} to {}", Named(n, broker));
+
+    /// A committed metadata record begins, ends or cancels a move of replicas.
+    ReplicasMoved = 122, "partition.reassign" by Server, about partition {
+        /// The partition.
+        partition: TopicPartition,
+        /// Its replicas now.
+        moved: Box<MovedReplicas>,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } => {
+        n.partition(*partition, f)?;
+        f.write_str(" replicas")?;
+        moved.replicas.iter().try_for_each(|replica| write!(f, " {}", replica.nth()))?;
+        match moved.adding.is_empty() && moved.removing.is_empty() {
+            true => f.write_str(", none moving"),
+            false => write!(f, ", adding {} removing {}", moved.adding, moved.removing),
+        }
+    };
+
+    /// The active controller accepts a move of a partition whose last move has not ended.
+    MoveReplaced = 137, "partition.retarget" by Server, about partition {
+        /// The partition.
+        partition: TopicPartition,
+        /// The replicas that the request asks for.
+        asked: NodeSet,
+    } => write!(f, "{} to {asked}", Named(n, partition));
+
+    /// A committed metadata record changes the level of a feature.
+    FeatureLevelChanged = 95, "feature.level" by Server {
         /// The feature, such as `transaction.version`.
         feature: String,
         /// The new level.
@@ -604,34 +718,38 @@ pub enum Event {
         at: Offset,
         /// True if the active controller reports it.
         active: bool,
-    } = 95,
-    /// `quorum.role`: A quorum member changes its role or epoch.
-    QuorumRoleChanged {
+    } => write!(f, "{}", NamedLevel(feature, *level));
+
+    /// A quorum member changes its role or epoch.
+    QuorumRoleChanged = 39, "quorum.role" by Server {
         /// The new role.
         role: QuorumRole,
         /// The quorum epoch.
         epoch: LeaderEpoch,
         /// The leader, if the member knows one.
         leader: Option<NodeId>,
-    } = 39,
-    /// `quorum.vote`: A voter grants its vote, which is already flushed.
-    QuorumVoted {
+    } => write!(f, "{} epoch {epoch}, leader {}", role, Named(n, leader));
+
+    /// A voter grants its vote, which is already flushed.
+    QuorumVoted = 40, "quorum.vote" by Server {
         /// The quorum epoch.
         epoch: LeaderEpoch,
         /// The candidate that gets the vote.
         candidate: NodeId,
-    } = 40,
-    /// `quorum.elected`: A candidate has a majority of the votes and becomes leader of the quorum.
-    QuorumLeaderElected {
+    } => write!(f, "epoch {epoch} for {}", Named(n, candidate));
+
+    /// A candidate has a majority of the votes and becomes leader of the quorum.
+    QuorumLeaderElected = 41, "quorum.elected" by Server {
         /// The quorum epoch.
         epoch: LeaderEpoch,
         /// The voters that voted for it.
         votes: NodeSet,
         /// The log end offset.
         log_end: Offset,
-    } = 41,
-    /// `quorum.hw`: A quorum member advances its high watermark: more metadata records are committed.
-    QuorumHighWatermarkAdvanced {
+    } => write!(f, "epoch {epoch} with {votes}");
+
+    /// A quorum member advances its high watermark: more metadata records are committed.
+    QuorumHighWatermarkAdvanced = 42, "quorum.hw" by Server {
         /// The quorum epoch.
         epoch: LeaderEpoch,
         /// The high watermark before.
@@ -642,32 +760,36 @@ pub enum Event {
         leader: bool,
         /// The log end offset.
         log_end: Offset,
-    } = 42,
-    /// `quorum.resign`: A quorum leader resigns.
-    QuorumResigned {
+    } => write!(f, "{from} → {to}");
+
+    /// A quorum leader resigns.
+    QuorumResigned = 43, "quorum.resign" by Server {
         /// The quorum epoch.
         epoch: LeaderEpoch,
         /// Whether the reason is that no majority of voters has fetched for too long (check quorum).
         lost_majority: bool,
-    } = 43,
-    /// `snapshot.write`: A metadata snapshot is complete and durable.
-    SnapshotWritten {
+    } => write!(f, "epoch {epoch}{}", if *lost_majority { ": no majority fetches" } else { "" });
+
+    /// A metadata snapshot is complete and durable.
+    SnapshotWritten = 44, "snapshot.write" by Server {
         /// The end offset of the metadata in the snapshot.
         end: Offset,
         /// The quorum epoch of the last record in the snapshot.
         epoch: LeaderEpoch,
         /// The size in bytes.
         size: u64,
-    } = 44,
-    /// `snapshot.load`: A node loads a metadata snapshot.
-    SnapshotLoaded {
+    } => write!(f, "@{end} epoch {epoch}, {size} bytes");
+
+    /// A node loads a metadata snapshot.
+    SnapshotLoaded = 45, "snapshot.load" by Server {
         /// The end offset of the metadata in the snapshot.
         end: Offset,
         /// The quorum epoch of the last record in the snapshot.
         epoch: LeaderEpoch,
-    } = 45,
-    /// `produce.send`: A producer adds a record to a batch.
-    RecordSent {
+    } => write!(f, "@{end} epoch {epoch}");
+
+    /// A producer adds a record to a batch.
+    RecordSent = 46, "produce.send" by Client, about partition {
         /// The record.
         tag: RecordTag,
         /// The partition.
@@ -676,18 +798,20 @@ pub enum Event {
         value: Payload,
         /// The record's timestamp.
         timestamp: Timestamp,
-    } = 46,
-    /// `produce.ack`: A producer receives the acknowledgement of a record.
-    RecordAcked {
+    } => write!(f, "{} {value}", Named(n, partition));
+
+    /// A producer receives the acknowledgement of a record.
+    RecordAcked = 47, "produce.ack" by Client, about partition {
         /// The record.
         tag: RecordTag,
         /// The partition.
         partition: TopicPartition,
         /// The record's offset; `None` with acks=0.
         offset: Option<Offset>,
-    } = 47,
-    /// `produce.fail`: A producer reports to its application that a record failed.
-    RecordFailed {
+    } => write!(f, "{} {}", Named(n, partition), MaybeOffset(offset));
+
+    /// A producer reports to its application that a record failed.
+    RecordFailed = 48, "produce.fail" by Client, about partition {
         /// The record.
         tag: RecordTag,
         /// The partition, if one was chosen.
@@ -696,9 +820,10 @@ pub enum Event {
         error: ErrorCode,
         /// Whether the record may be in the log nevertheless.
         maybe_written: bool,
-    } = 48,
-    /// `produce.retry`: A producer sends a batch again.
-    BatchRetried {
+    } => write!(f, "{} {error}{}", tag.0, if *maybe_written { ", perhaps written" } else { "" });
+
+    /// A producer sends a batch again.
+    BatchRetried = 49, "produce.retry" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The number of this retry, from one. The first attempt does not count.
@@ -707,16 +832,18 @@ pub enum Event {
         error: ErrorCode,
         /// The batch's sequence, if the producer is idempotent.
         base_sequence: Option<Sequence>,
-    } = 49,
-    /// `producer.epoch`: A producer gets its id and epoch, or raises the epoch (KIP-360).
-    ProducerEpochRaised {
+    } => write!(f, "{} attempt {attempt} after {error}", Named(n, partition));
+
+    /// A producer gets its id and epoch, or raises the epoch (KIP-360).
+    ProducerEpochRaised = 50, "producer.epoch" by Client {
         /// The producer id.
         id: ProducerId,
         /// The producer epoch.
         epoch: ProducerEpoch,
-    } = 50,
-    /// `produce.renumber`: An idempotent producer gives new sequence numbers to records that it has sent before.
-    RecordsRenumbered {
+    } => write!(f, "{id} epoch {epoch}");
+
+    /// An idempotent producer gives new sequence numbers to records that it has sent before.
+    RecordsRenumbered = 138, "produce.renumber" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The records, in order.
@@ -725,34 +852,45 @@ pub enum Event {
         stamp: ProducerStamp,
         /// The error that has made the producer start again.
         error: ErrorCode,
-    } = 138,
-    /// `produce.begin`: An application begins a transaction. The records that it sends from now on belong to it.
-    TransactionOpened {
+    } => write!(
+        f,
+        "{} {} records in epoch {}, after {error}",
+        Named(n, partition),
+        tags.len(),
+        stamp.epoch
+    );
+
+    /// An application begins a transaction.
+    // The records that the application sends from now on belong to the transaction.
+    TransactionOpened = 90, "produce.begin" by Client {
         /// The transactional id.
         transactional_id: TransactionalId,
         /// The number of the transaction among those of the process, counted from 1.
         nth: u64,
-    } = 90,
-    /// `produce.end`: An application asks its producer to commit or abort the transaction.
-    TransactionEnding {
+    } => write!(f, "{transactional_id} {nth}");
+
+    /// An application asks its producer to commit or abort the transaction.
+    TransactionEnding = 91, "produce.end" by Client {
         /// The transactional id.
         transactional_id: TransactionalId,
         /// The number of the transaction.
         nth: u64,
         /// What the application asks for.
         result: TransactionResult,
-    } = 91,
-    /// `produce.outcome`: An application learns that its transaction was committed or aborted.
-    TransactionEnded {
+    } => write!(f, "{transactional_id} {nth} {result}");
+
+    /// An application learns that its transaction was committed or aborted.
+    TransactionEnded = 92, "produce.outcome" by Client {
         /// The transactional id.
         transactional_id: TransactionalId,
         /// The number of the transaction.
         nth: u64,
         /// The outcome.
         result: TransactionResult,
-    } = 92,
-    /// `produce.refuse`: An application learns that its transaction cannot be committed.
-    TransactionFailed {
+    } => write!(f, "{transactional_id} {nth} {result}");
+
+    /// An application learns that its transaction cannot be committed.
+    TransactionFailed = 93, "produce.refuse" by Client {
         /// The transactional id.
         transactional_id: TransactionalId,
         /// The number of the transaction; 0 if none was open.
@@ -763,10 +901,19 @@ pub enum Event {
         fatal: bool,
         /// True if the commit may have succeeded all the same.
         maybe_committed: bool,
-    } = 93,
-    /// `produce.timeout`: A call about a transaction has taken longer than `max.block.ms`, and ends with a
-    /// `TimeoutException`. What it has asked for goes on.
-    TransactionCallTimedOut {
+    } => {
+        write!(f, "{transactional_id} {nth} {error}")?;
+        f.write_str(match (*fatal, *maybe_committed) {
+            (true, true) => " (fatal; may be committed)",
+            (true, false) => " (fatal)",
+            (false, true) => " (may be committed)",
+            (false, false) => "",
+        })
+    };
+
+    /// A call about a transaction has taken longer than `max.block.ms`, and ends with a TimeoutException.
+    // What the call has asked for goes on.
+    TransactionCallTimedOut = 101, "produce.timeout" by Client {
         /// The transactional id.
         transactional_id: TransactionalId,
         /// The number of the transaction; 0 before the first one.
@@ -776,22 +923,27 @@ pub enum Event {
         /// True if the application calls again. Otherwise it aborts the transaction, or closes the producer and starts
         /// another one.
         repeats: bool,
-    } = 101,
-    /// `produce.rules`: A producer learns from a broker that its transactions follow another `transaction.version` from
-    /// now on.
-    TransactionRulesChanged {
+    } => {
+        write!(f, "{transactional_id} {nth} {call}: TimeoutException")?;
+        f.write_str(if *repeats { ", called again" } else { "" })
+    };
+
+    /// A producer learns from a broker that its transactions follow another `transaction.version` from now on.
+    TransactionRulesChanged = 96, "produce.rules" by Client {
         /// The transactional id.
         transactional_id: TransactionalId,
         /// The level that it follows.
         version: TransactionVersion,
-    } = 96,
-    /// `consume.assign`: A consumer is assigned partitions.
-    Assigned {
+    } => write!(f, "{transactional_id} transaction.version {}", version.level());
+
+    /// A consumer is assigned partitions.
+    Assigned = 51, "consume.assign" by Client {
         /// The partitions.
         partitions: Vec<TopicPartition>,
-    } = 51,
-    /// `consume.read`: A consumer returns a record to its application.
-    Delivered {
+    } => write!(f, "{}", Named(n, partitions));
+
+    /// A consumer returns a record to its application.
+    Delivered = 52, "consume.read" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The record's offset.
@@ -802,9 +954,10 @@ pub enum Event {
         timestamp: Timestamp,
         /// What identifies the record: see [`Payload::of`].
         value: Payload,
-    } = 52,
-    /// `consume.seek`: A consumer's position moves, but not by reading.
-    PositionMoved {
+    } => write!(f, "{} @{offset} {value}", Named(n, partition));
+
+    /// A consumer's position moves, but not by reading.
+    PositionMoved = 53, "consume.seek" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The position before.
@@ -813,32 +966,45 @@ pub enum Event {
         to: Offset,
         /// The reason.
         why: SeekReason,
-    } = 53,
-    /// `consume.replica`: A consumer begins to read from a follower in its rack, or returns to the leader (KIP-392).
-    ReadReplicaChanged {
+    } => write!(f, "{} {} → {to} ({})", Named(n, partition), MaybeOffset(from), why);
+
+    /// A consumer begins to read from a follower in its rack, or returns to the leader (KIP-392).
+    ReadReplicaChanged = 103, "consume.replica" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The follower; `None` for the leader.
         replica: Option<NodeId>,
-    } = 103,
-    /// `consume.truncated`: A consumer learns that the log was truncated below its position (KIP-320).
-    TruncationDetected {
+    } => match replica {
+        Some(replica) => write!(f, "{} from {}", Named(n, partition), Named(n, replica)),
+        None => write!(f, "{} from its leader", Named(n, partition)),
+    };
+
+    /// A consumer learns that the log was truncated below its position (KIP-320).
+    TruncationDetected = 54, "consume.truncated" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The consumer's position.
         position: Offset,
         /// The offset up to which the consumer's records agree with the leader's log, if known.
         to: Option<Offset>,
-    } = 54,
-    /// `consume.fail`: A consumer cannot go on in a partition until its application seeks.
-    ReadFailed {
+    } => {
+        write!(f, "{} position {position}, ", Named(n, partition))?;
+        match to {
+            Some(to) => write!(f, "log agrees up to @{to}"),
+            None => f.write_str("divergence not located"),
+        }
+    };
+
+    /// A consumer cannot go on in a partition until its application seeks.
+    ReadFailed = 55, "consume.fail" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The error.
         error: ReadFailure,
-    } = 55,
-    /// `consume.offset`: A client gets an offset by ListOffsets.
-    OffsetListed {
+    } => write!(f, "{} {error}", Named(n, partition));
+
+    /// A client gets an offset by ListOffsets.
+    OffsetListed = 56, "consume.offset" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// Whether the client asked for the latest offset, not for the earliest or a timestamp.
@@ -848,19 +1014,26 @@ pub enum Event {
         /// How many offsets this process had received from ListOffsets when it sent the request. The offset
         /// in this event may be older than offsets that the process has received since then.
         asked_after: u64,
-    } = 56,
-    /// `client.metadata`: A client learns of a partition's leader.
-    MetadataLearned {
+    } => write!(
+        f,
+        "{} {}{}",
+        Named(n, partition),
+        if *latest { "end " } else { "" },
+        MaybeOffset(offset)
+    );
+
+    /// A client learns of a partition's leader.
+    MetadataLearned = 57, "client.metadata" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader, if there is one.
         leader: Option<NodeId>,
         /// The leader epoch.
         epoch: LeaderEpoch,
-    } = 57,
-    /// `group.load`: A broker has loaded a partition of `__consumer_offsets` that it leads, and coordinates
-    /// its groups.
-    CoordinatorLoaded {
+    } => write!(f, "{} leader {} epoch {epoch}", Named(n, partition), Named(n, leader));
+
+    /// A broker has loaded a partition of `__consumer_offsets` that it leads, and coordinates its groups.
+    CoordinatorLoaded = 58, "group.load" by Server, about partition {
         /// The partition of `__consumer_offsets`.
         partition: TopicPartition,
         /// The leader epoch in which the partition was loaded.
@@ -869,16 +1042,18 @@ pub enum Event {
         end: Offset,
         /// The number of groups in the partition.
         groups: u32,
-    } = 58,
-    /// `group.unload`: A broker no longer coordinates the groups of a partition.
-    CoordinatorUnloaded {
+    } => write!(f, "{} epoch {epoch} to {end}, {groups} groups", Named(n, partition));
+
+    /// A broker no longer coordinates the groups of a partition.
+    CoordinatorUnloaded = 59, "group.unload" by Server, about partition {
         /// The partition of `__consumer_offsets`.
         partition: TopicPartition,
         /// The leader epoch in which the partition was loaded.
         epoch: LeaderEpoch,
-    } = 59,
-    /// `group.state`: A coordinator moves a group to another state or generation.
-    GroupStateChanged {
+    } => write!(f, "{} epoch {epoch}", Named(n, partition));
+
+    /// A coordinator moves a group to another state or generation.
+    GroupStateChanged = 60, "group.state" by Server, about group {
         /// The group.
         group: GroupId,
         /// The partition of `__consumer_offsets` that the group belongs to.
@@ -891,18 +1066,20 @@ pub enum Event {
         generation: i32,
         /// The ids of its members.
         members: Vec<MemberId>,
-    } = 60,
-    /// `group.rebalance`: A coordinator starts a rebalance: the members have to join again.
-    RebalanceStarted {
+    } => write!(f, "{group} {state} generation/epoch {generation}, {} members", members.len());
+
+    /// A coordinator starts a rebalance: the members have to join again.
+    RebalanceStarted = 61, "group.rebalance" by Server, about group {
         /// The group.
         group: GroupId,
         /// The generation that ends.
         generation: i32,
         /// The reason.
         why: RebalanceReason,
-    } = 61,
-    /// `group.join`: A coordinator adds a member to a group.
-    MemberAdded {
+    } => write!(f, "{group} after generation {generation}: {why}");
+
+    /// A coordinator adds a member to a group.
+    MemberAdded = 62, "group.join" by Server, about group {
         /// The group.
         group: GroupId,
         /// The member's id.
@@ -911,18 +1088,23 @@ pub enum Event {
         instance: Option<InstanceId>,
         /// The client process.
         node: NodeId,
-    } = 62,
-    /// `group.leave`: A coordinator removes a member from a group.
-    MemberRemoved {
+    } => {
+        write!(f, "{group} {member} of {}", Named(n, node))?;
+        instance.as_ref().map_or(Ok(()), |instance| write!(f, " as {instance}"))
+    };
+
+    /// A coordinator removes a member from a group.
+    MemberRemoved = 63, "group.leave" by Server, about group {
         /// The group.
         group: GroupId,
         /// The member's id.
         member: MemberId,
         /// The reason.
         why: RemovalReason,
-    } = 63,
-    /// `group.reconcile`: A coordinator changes the epoch or the assignment of a member of a KIP-848 group.
-    MemberReconciled {
+    } => write!(f, "{group} {member}: {why}");
+
+    /// A coordinator changes the epoch or the assignment of a member of a KIP-848 group.
+    MemberReconciled = 80, "group.reconcile" by Server {
         /// The group.
         group: GroupId,
         /// The member's id.
@@ -938,9 +1120,13 @@ pub enum Event {
         assigned: Vec<(TopicPartition, i32)>,
         /// The partitions that it must give up, each with its member epoch.
         revoking: Vec<(TopicPartition, i32)>,
-    } = 80,
-    /// `group.commit`: A coordinator accepts an offset and appends it to its log.
-    OffsetAccepted {
+    } => {
+        write!(f, "{group} {member} member epoch {epoch}: {}", Named(n, assigned))?;
+        if revoking.is_empty() { Ok(()) } else { write!(f, ", must revoke {}", Named(n, revoking)) }
+    };
+
+    /// A coordinator accepts an offset and appends it to its log.
+    OffsetAccepted = 64, "group.commit" by Server, about partition group {
         /// The group.
         group: GroupId,
         /// The partition.
@@ -957,18 +1143,20 @@ pub enum Event {
         coordinator: LeaderEpoch,
         /// The offset of its record in `by`.
         at: Offset,
-    } = 64,
-    /// `group.forget`: A coordinator deletes a committed offset by a tombstone in its log.
-    OffsetForgotten {
+    } => write!(f, "{group} {} @{offset} generation/epoch {generation}", Named(n, partition));
+
+    /// A coordinator deletes a committed offset by a tombstone in its log.
+    OffsetForgotten = 65, "group.forget" by Server, about partition group {
         /// The group.
         group: GroupId,
         /// The partition.
         partition: TopicPartition,
         /// The reason.
         why: ForgetReason,
-    } = 65,
-    /// `group.pending`: A group coordinator accepts an offset as part of a transaction.
-    OffsetPending {
+    } => write!(f, "{group} {}: {why}", Named(n, partition));
+
+    /// A group coordinator accepts an offset as part of a transaction.
+    OffsetPending = 88, "group.pending" by Server, about partition group {
         /// The group.
         group: GroupId,
         /// The partition.
@@ -979,20 +1167,22 @@ pub enum Event {
         producer: ProducerId,
         /// The producer epoch.
         epoch: ProducerEpoch,
-    } = 88,
-    /// `group.settle`: A group coordinator learns how a transaction with offsets of a group has ended. The
-    /// offsets of a committed transaction count from now on.
-    PendingOffsetsEnded {
+    } => write!(f, "{group} {} @{offset} producer {producer} epoch {epoch}", Named(n, partition));
+
+    /// A group coordinator learns how a transaction with offsets of a group has ended.
+    // The offsets of a committed transaction count from now on.
+    PendingOffsetsEnded = 89, "group.settle" by Server, about group {
         /// The group.
         group: GroupId,
         /// The producer id of the transaction.
         producer: ProducerId,
         /// How it has ended.
         result: TransactionResult,
-    } = 89,
-    /// `txn.load`: A broker has loaded a partition of `__transaction_state` that it leads, and coordinates its
-    /// transactional ids.
-    TransactionsLoaded {
+    } => write!(f, "{group} producer {producer}: {result}");
+
+    /// A broker has loaded a partition of `__transaction_state` that it leads, and coordinates its transactional
+    /// ids.
+    TransactionsLoaded = 82, "txn.load" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch.
@@ -1001,16 +1191,22 @@ pub enum Event {
         end: Offset,
         /// The number of transactional ids.
         transactions: u32,
-    } = 82,
-    /// `txn.unload`: A broker no longer coordinates the transactional ids of a partition.
-    TransactionsUnloaded {
+    } => write!(
+        f,
+        "{} epoch {epoch}, {transactions} transactional ids up to {end}",
+        Named(n, partition)
+    );
+
+    /// A broker no longer coordinates the transactional ids of a partition.
+    TransactionsUnloaded = 83, "txn.unload" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The leader epoch in which it coordinated them.
         epoch: LeaderEpoch,
-    } = 83,
-    /// `txn.state`: A coordinator has written a new state of a transactional id, and the record is committed.
-    TransactionStateChanged {
+    } => write!(f, "{} epoch {epoch}", Named(n, partition));
+
+    /// A coordinator has written a new state of a transactional id, and the record is committed.
+    TransactionStateChanged = 84, "txn.state" by Server {
         /// The transactional id.
         transactional_id: TransactionalId,
         /// The partition of `__transaction_state` that the id belongs to.
@@ -1025,9 +1221,13 @@ pub enum Event {
         epoch: ProducerEpoch,
         /// The partitions of the transaction.
         partitions: Vec<TopicPartition>,
-    } = 84,
-    /// `member.join`: A consumer has joined its group.
-    GroupJoined {
+    } => {
+        write!(f, "{transactional_id} {state} producer {producer} epoch {epoch}")?;
+        if partitions.is_empty() { Ok(()) } else { write!(f, ": {}", Named(n, partitions)) }
+    };
+
+    /// A consumer has joined its group.
+    GroupJoined = 66, "member.join" by Client, about group {
         /// The group.
         group: GroupId,
         /// The member's id.
@@ -1036,9 +1236,14 @@ pub enum Event {
         generation: i32,
         /// Whether the member is the group's leader, which assigns the partitions.
         leads: bool,
-    } = 66,
-    /// `member.lost`: A consumer is no longer a member of its group, or has to join again.
-    MembershipLost {
+    } => write!(
+        f,
+        "{group} as {member} generation/epoch {generation}{}",
+        if *leads { ", leads" } else { "" }
+    );
+
+    /// A consumer is no longer a member of its group, or has to join again.
+    MembershipLost = 67, "member.lost" by Client, about group {
         /// The group.
         group: GroupId,
         /// The member's id.
@@ -1047,9 +1252,10 @@ pub enum Event {
         generation: i32,
         /// The reason.
         why: MembershipEnd,
-    } = 67,
-    /// `member.own`: A consumer's application learns which partitions it owns.
-    PartitionsOwned {
+    } => write!(f, "{group} generation/epoch {generation}: {why}");
+
+    /// A consumer's application learns which partitions it owns.
+    PartitionsOwned = 68, "member.own" by Client, about group {
         /// The group.
         group: GroupId,
         /// The member's id.
@@ -1060,18 +1266,25 @@ pub enum Event {
         partitions: Vec<TopicPartition>,
         /// Whether the member lost partitions before it could commit their offsets (`onPartitionsLost`).
         lost: bool,
-    } = 68,
-    /// `consume.process`: A consumer's application has processed records.
-    Processed {
+    } => write!(
+        f,
+        "{group} generation/epoch {generation}: {}{}",
+        Named(n, partitions),
+        if *lost { " (lost)" } else { "" }
+    );
+
+    /// A consumer's application has processed records.
+    Processed = 69, "consume.process" by Client, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The offset of the first record.
         from: Offset,
         /// One past the offset of the last record.
         to: Offset,
-    } = 69,
-    /// `commit.send`: A consumer commits an offset.
-    CommitSent {
+    } => write!(f, "{} @{from}..{to}", Named(n, partition));
+
+    /// A consumer commits an offset.
+    CommitSent = 70, "commit.send" by Client, about partition group {
         /// The group.
         group: GroupId,
         /// The partition.
@@ -1084,18 +1297,20 @@ pub enum Event {
         generation: i32,
         /// The reason.
         why: CommitReason,
-    } = 70,
-    /// `commit.ack`: A consumer learns that its commit succeeded.
-    CommitAcked {
+    } => write!(f, "{group} {} @{offset} generation/epoch {generation} ({why})", Named(n, partition));
+
+    /// A consumer learns that its commit succeeded.
+    CommitAcked = 71, "commit.ack" by Client, about partition group {
         /// The group.
         group: GroupId,
         /// The partition.
         partition: TopicPartition,
         /// The committed offset: the next one to read.
         offset: Offset,
-    } = 71,
-    /// `commit.fail`: A consumer's commit failed, or got no response.
-    CommitFailed {
+    } => write!(f, "{group} {} @{offset}", Named(n, partition));
+
+    /// A consumer's commit failed, or got no response.
+    CommitFailed = 72, "commit.fail" by Client, about partition group {
         /// The group.
         group: GroupId,
         /// The partition.
@@ -1106,34 +1321,43 @@ pub enum Event {
         error: ErrorCode,
         /// Whether the consumer tries again.
         retried: bool,
-    } = 72,
-    /// `commit.ask`: A consumer asks for the committed offsets of its group.
-    CommittedAsked {
+    } => write!(
+        f,
+        "{group} {} @{offset} {error}{}",
+        Named(n, partition),
+        if *retried { ", will be retried" } else { "" }
+    );
+
+    /// A consumer asks for the committed offsets of its group.
+    CommittedAsked = 73, "commit.ask" by Client, about group {
         /// The group.
         group: GroupId,
         /// The partitions.
         partitions: Vec<TopicPartition>,
-    } = 73,
-    /// `commit.told`: A consumer gets the committed offset of its group.
-    CommittedTold {
+    } => write!(f, "{group} {}", Named(n, partitions));
+
+    /// A consumer gets the committed offset of its group.
+    CommittedTold = 74, "commit.told" by Client, about partition group {
         /// The group.
         group: GroupId,
         /// The partition.
         partition: TopicPartition,
         /// The committed offset; `None` if there is none.
         offset: Option<Offset>,
-    } = 74,
-    /// `process.forward`: A processor has read a record and sends its result to the output topic.
-    RecordForwarded {
+    } => write!(f, "{group} {} {}", Named(n, partition), MaybeOffset(offset));
+
+    /// A processor has read a record and sends its result to the output topic.
+    RecordForwarded = 94, "process.forward" by Client, about partition {
         /// The partition that it has read.
         partition: TopicPartition,
         /// The offset of the record.
         offset: Offset,
         /// The record that it sends.
         tag: RecordTag,
-    } = 94,
-    /// `process.count`: A processor counts a record in its store, and sends the new count to the changelog.
-    RecordCounted {
+    } => write!(f, "{} @{offset} as record {}", Named(n, partition), tag.0);
+
+    /// A processor counts a record in its store, and sends the new count to the changelog.
+    RecordCounted = 100, "process.count" by Client, about partition {
         /// The partition that it has read.
         partition: TopicPartition,
         /// The offset of the record.
@@ -1144,18 +1368,20 @@ pub enum Event {
         count: u64,
         /// The record that it sends to the changelog.
         tag: RecordTag,
-    } = 100,
-    /// `store.restore`: A processor begins to restore the store of a partition: it reads the changelog up to its end.
-    StoreRestoring {
+    } => write!(f, "{} @{offset} key {key} count {count} as record {}", Named(n, partition), tag.0);
+
+    /// A processor begins to restore the store of a partition: it reads the changelog up to its end.
+    StoreRestoring = 97, "store.restore" by Client, about partition {
         /// The partition that the processor reads.
         partition: TopicPartition,
         /// The partition of the changelog.
         changelog: TopicPartition,
         /// The end of the changelog.
         end: Offset,
-    } = 97,
-    /// `store.ready`: The store of a partition is restored, and its processor goes on with the partition.
-    StoreRestored {
+    } => write!(f, "{} from {} up to {end}", Named(n, partition), Named(n, changelog));
+
+    /// The store of a partition is restored, and its processor goes on with the partition.
+    StoreRestored = 98, "store.ready" by Client, about partition {
         /// The partition that the processor reads.
         partition: TopicPartition,
         /// The number of records that it has read from the changelog.
@@ -1164,26 +1390,107 @@ pub enum Event {
         keys: u64,
         /// The sum of all counts in the store.
         sum: u64,
-    } = 98,
-    /// `store.close`: A processor closes the store of a partition.
-    StoreClosed {
+    } => write!(f, "{} {keys} keys, {sum} counted, {records} records read", Named(n, partition));
+
+    /// A processor closes the store of a partition.
+    StoreClosed = 99, "store.close" by Client, about partition {
         /// The partition that the processor reads.
         partition: TopicPartition,
         /// True if the processor has lost the partition. Otherwise its latest results do not count, and it restores the
         /// store again.
         lost: bool,
-    } = 99,
-    /// `mirror.resume`: A mirror begins to copy a partition.
-    MirrorResumed {
+    } => {
+        let why = if *lost { "partition lost" } else { "results do not count" };
+        write!(f, "{} ({why})", Named(n, partition))
+    };
+
+    /// The command of a user's program starts.
+    ProgramStarted = 200, "program.start" by Client {} => f.write_str("the command runs");
+
+    /// The command of a program has ended.
+    ProgramEnded = 201, "program.end" by Client {
+        /// The exit code, or the negated number of the signal that has ended it.
+        status: i32,
+        /// Whether it had got SIGTERM from its supervisor.
+        asked: bool,
+    } => match status {
+        signal @ ..0 => write!(f, "by signal {}", -signal),
+        status => write!(f, "with exit code {status}"),
+    };
+
+    /// A program prints a line.
+    ProgramPrinted = 202, "program.print" by Client {
+        /// The line.
+        line: String,
+    } => f.write_str(line);
+
+    /// A program reaches an assertion, or announces a goal.
+    ProgramAsserted = 203, "program.assert" by Client {
+        /// The name of the assertion.
+        message: String,
+        /// Whether it must hold in some run, and not always.
+        is_goal: bool,
+        /// Whether it holds.
+        holds: bool,
+        /// Its place in the program, and its values.
+        details: String,
+    } => write!(f, "{message}: {holds}");
+
+    /// A program has synced a file.
+    ProgramSynced = 204, "program.sync" by Client {
+        /// The file.
+        file: String,
+    } => f.write_str(file);
+
+    /// The simulation refuses a program an address, a change of a file or a system call.
+    ProgramRefused = 205, "program.refuse" by Client {
+        /// The end of a sentence about the program.
+        what: String,
+    } => f.write_str(what);
+
+    /// A program's client library gets records.
+    ProgramFetched = 206, "program.fetch" by Client, about partition {
+        /// The partition.
+        partition: TopicPartition,
+        /// The first offset.
+        from: Offset,
+        /// One past the last offset.
+        to: Offset,
+        /// How many records these are.
+        records: u32,
+    } => write!(f, "{} {from}..{to}", Named(n, partition));
+
+    /// A program's commit of another offset is acknowledged.
+    ProgramCommitted = 207, "program.commit" by Client, about partition group {
+        /// The group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The next offset to read.
+        offset: Offset,
+    } => write!(f, "{group} {} @{offset}", Named(n, partition));
+
+    /// A program joins its group again, or is assigned other partitions.
+    ProgramRebalances = 208, "program.rebalance" by Client, about group {
+        /// The group.
+        group: GroupId,
+    } => write!(f, "{group}");
+
+    /// A mirror begins to copy a partition.
+    MirrorResumed = 113, "mirror.resume" by Client {
         /// The topic in the source cluster.
         topic: TopicName,
         /// The number of the partition.
         nth: u32,
         /// The offset that it has stored. `None` if it begins at the start of the log.
         offset: Option<Offset>,
-    } = 113,
-    /// `mirror.copy`: A mirror has read a record and sends its copy.
-    RecordMirrored {
+    } => match offset {
+        Some(offset) => write!(f, "{topic}-{nth} @{offset}"),
+        None => write!(f, "{topic}-{nth} from its start"),
+    };
+
+    /// A mirror has read a record and sends its copy.
+    RecordMirrored = 114, "mirror.copy" by Client {
         /// The topic in the source cluster.
         topic: TopicName,
         /// The number of the partition.
@@ -1194,18 +1501,20 @@ pub enum Event {
         origin: Payload,
         /// The copy.
         tag: RecordTag,
-    } = 114,
-    /// `mirror.store`: A mirror stores how far it has copied a partition.
-    MirrorStored {
+    } => write!(f, "{topic}-{nth} @{offset} as record {}", tag.0);
+
+    /// A mirror stores how far it has copied a partition.
+    MirrorStored = 115, "mirror.store" by Client {
         /// The topic in the source cluster.
         topic: TopicName,
         /// The number of the partition.
         nth: u32,
         /// One past the last record whose copy is acknowledged.
         offset: Offset,
-    } = 115,
-    /// `mirror.checkpoint`: A mirror translates the committed offset of a group.
-    OffsetTranslated {
+    } => write!(f, "{topic}-{nth} up to {offset}");
+
+    /// A mirror translates the committed offset of a group.
+    OffsetTranslated = 116, "mirror.checkpoint" by Client, about group {
         /// The group.
         group: GroupId,
         /// The topic in the source cluster.
@@ -1216,27 +1525,35 @@ pub enum Event {
         upstream: Offset,
         /// Where the group goes on in the target.
         downstream: Offset,
-    } = 116,
-    /// `mirror.fail`: A copy was rejected. The mirror copies nothing more until it starts again.
-    MirrorFailed {
+    } => write!(f, "{group} {topic}-{nth} {upstream} → {downstream}");
+
+    /// A copy was rejected. The mirror copies nothing more until it starts again.
+    MirrorFailed = 117, "mirror.fail" by Client {
         /// The topic in the source cluster.
         topic: TopicName,
         /// The number of the partition.
         nth: u32,
         /// The error.
         error: ErrorCode,
-    } = 117,
-    /// `request.done`: A server has sent the response to a request. Only servers with simulated threads report it.
-    RequestDone {
+    } => write!(f, "{topic}-{nth} {error}");
+
+    /// A server with simulated threads has sent the response to a request.
+    RequestDone = 102, "request.done" by Server {
         /// The API.
         api: ApiKey,
         /// The peer that had sent the request.
         of: NodeId,
         /// Where the time went.
         times: RequestTimes,
-    } = 102,
-    /// `quota.change`: A committed metadata record sets or removes a quota.
-    QuotaChanged {
+    } => {
+        let RequestTimes { request_queue, local, remote, response_queue, response_send } = *times;
+        write!(f, "{} of {}: {} ms in the queue", api.name(), Named(n, of), Millis(request_queue))?;
+        write!(f, ", {} at a handler, {} waiting", Millis(local), Millis(remote))?;
+        write!(f, ", {} until it was sent", Millis(response_queue + response_send))
+    };
+
+    /// A committed metadata record sets or removes a quota.
+    QuotaChanged = 110, "quota.change" by Server {
         /// The entity of the quota: `user alice`.
         entity: String,
         /// What it limits.
@@ -1247,9 +1564,13 @@ pub enum Event {
         at: Offset,
         /// True if the active controller reports it.
         active: bool,
-    } = 110,
-    /// `quota.use`: A broker counts a request of a client with a quota.
-    QuotaUsed {
+    } => match limit {
+        Some(limit) => write!(f, "{entity}: {}", quota.with(*limit)),
+        None => write!(f, "{entity}: {} removed", quota.key()),
+    };
+
+    /// A broker counts a request of a client with a quota.
+    QuotaUsed = 111, "quota.use" by Server {
         /// The client and its quota.
         of: Box<QuotaUse>,
         /// Bytes, or nanoseconds of threads.
@@ -1260,16 +1581,26 @@ pub enum Event {
         is_answered: bool,
         /// The throttle time that this quota asks for. Zero if the client is not above it.
         wait: Duration,
-    } = 111,
-    /// `quota.throttle`: A broker tells a client to wait, and reads nothing from its connection meanwhile.
-    ClientThrottled {
+    } => {
+        let unit = if of.quota == QuotaKind::RequestPercentage { "ns" } else { "bytes" };
+        write!(
+            f,
+            "{amount} {unit} for {}{}",
+            Named(n, &**of),
+            if *counts { "" } else { ", taken back" }
+        )
+    };
+
+    /// A broker tells a client above its quota to wait, and reads nothing from its connection meanwhile.
+    ClientThrottled = 112, "quota.throttle" by Server {
         /// The client and the quota that it is above.
         of: Box<QuotaUse>,
         /// The throttle time.
         time: Duration,
-    } = 112,
-    /// `acl.change`: A committed metadata record adds or removes an ACL.
-    AclChanged {
+    } => write!(f, "{} ms for {}", time.as_millis(), Named(n, &**of));
+
+    /// A committed metadata record adds or removes an ACL.
+    AclChanged = 139, "acl.change" by Server {
         /// The ACL.
         acl: Box<Acl>,
         /// Whether it is added.
@@ -1278,19 +1609,22 @@ pub enum Event {
         at: Offset,
         /// True if the active controller reports it.
         active: bool,
-    } = 139,
-    /// `acl.allow`: A server allows an operation, for the first time since its ACLs have changed.
-    AccessAllowed {
+    } => write!(f, "{} {acl}", if *is_added { "+" } else { "-" });
+
+    /// A server allows an operation, for the first time since its ACLs have changed.
+    AccessAllowed = 140, "acl.allow" by Server {
         /// Who has asked for what.
         decision: Box<AccessDecision>,
-    } = 140,
-    /// `acl.deny`: A server denies a request, or a part of it: authorization failed.
-    AccessDenied {
+    } => write!(f, "{}", Named(n, &**decision));
+
+    /// A server denies a request, or a part of it: authorization failed.
+    AccessDenied = 141, "acl.deny" by Server {
         /// Who has asked for what.
         decision: Box<AccessDecision>,
-    } = 141,
-    /// `scram.change`: A committed metadata record sets or removes a password.
-    PasswordChanged {
+    } => write!(f, "{}", Named(n, &**decision));
+
+    /// A committed metadata record sets or removes a password of SCRAM.
+    PasswordChanged = 142, "scram.change" by Server {
         /// The user.
         user: UserName,
         /// The mechanism.
@@ -1303,14 +1637,22 @@ pub enum Event {
         at: Offset,
         /// True if the active controller reports it.
         active: bool,
-    } = 142,
-    /// `auth.install`: A process starts with credentials, or they change.
-    CredentialsInstalled {
+    } => {
+        write!(f, "{user} {}", Mechanism::Scram(*mechanism).name())?;
+        match version {
+            Some(version) => write!(f, " has password {version}"),
+            None => f.write_str(if *is_set { " has a new password" } else { " has no password" }),
+        }
+    };
+
+    /// A process starts with a certificate, a truststore and a password, or they change.
+    CredentialsInstalled = 143, "auth.install" by Server {
         /// All that it has now.
         credentials: Box<Credentials>,
-    } = 143,
-    /// `auth.ok`: A server accepts a connection, or a new authentication on it.
-    Authenticated {
+    } => write!(f, "{}", Named(n, &**credentials));
+
+    /// A server accepts a connection, or a new authentication on it.
+    Authenticated = 144, "auth.ok" by Server {
         /// The other node.
         client: NodeId,
         /// The connection.
@@ -1321,9 +1663,13 @@ pub enum Event {
         token_left: Option<i64>,
         /// How long the server says that the session lasts.
         lifetime: Option<Duration>,
-    } = 144,
-    /// `auth.fail`: The handshake of a connection that this node has opened fails.
-    AuthenticationFailed {
+    } => {
+        write!(f, "{} is {principal}", Named(n, client))?;
+        lifetime.map_or(Ok(()), |it| write!(f, " for {} ms", it.as_millis()))
+    };
+
+    /// The handshake of a connection fails. The node that has opened it reports this.
+    AuthenticationFailed = 145, "auth.fail" by Server {
         /// The other node.
         server: NodeId,
         /// The user of this node.
@@ -1332,27 +1678,30 @@ pub enum Event {
         why: Box<AuthFailure>,
         /// How long ago the handshake began.
         took: Duration,
-    } = 145,
-    /// `auth.use`: A server reads a request of a session that is limited. It reports this at most once a second.
-    SessionUsed {
+    } => write!(f, "{user} at {}: {why}", Named(n, server));
+
+    /// A server reads a request of a session that is limited. It reports this at most once a second.
+    SessionUsed = 146, "auth.use" by Server {
         /// The other node.
         client: NodeId,
         /// The connection.
         connection: u64,
         /// The time since its last authentication.
         age: Duration,
-    } = 146,
-    /// `auth.expire`: A server closes a connection, because a request comes after the end of its session.
-    SessionEnded {
+    } => write!(f, "{} after {} ms", Named(n, client), age.as_millis());
+
+    /// A server closes a connection, because a request comes after the end of its session.
+    SessionEnded = 147, "auth.expire" by Server {
         /// The other node.
         client: NodeId,
         /// Its principal.
         principal: Principal,
         /// The time since its last authentication.
         age: Duration,
-    } = 147,
-    /// `share.load`: A leader has read the state of a share group. It knows no locks.
-    SharePartitionLoaded {
+    } => write!(f, "{} as {principal} after {} ms", Named(n, client), age.as_millis());
+
+    /// A leader has read the state of a share group. It knows no locks.
+    SharePartitionLoaded = 209, "share.load" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1361,9 +1710,13 @@ pub enum Event {
         start: Offset,
         /// Whether `share.auto.offset.reset` has chosen it.
         is_reset: bool,
-    } = 209,
-    /// `share.acquire`: A leader locks records for a member of a share group.
-    ShareAcquired {
+    } => {
+        let why = if *is_reset { " (share.auto.offset.reset)" } else { "" };
+        write!(f, "{group} {} from {start}{why}", Named(n, partition))
+    };
+
+    /// A leader locks records for a member of a share group.
+    ShareAcquired = 210, "share.acquire" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1376,18 +1729,20 @@ pub enum Event {
         lock: Duration,
         /// `share.delivery.count.limit`
         limit: u16,
-    } = 210,
-    /// `share.change`: Records of a share group are acknowledged or released. The leader begins to persist that.
-    ShareChanged {
+    } => write!(f, "{group} {} {records}, by {}", Named(n, partition), Named(n, client));
+
+    /// Records of a share group are acknowledged or released. The leader begins to persist that.
+    ShareChanged = 211, "share.change" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
         partition: TopicPartition,
         /// The offsets, their new state and their count of deliveries.
         records: StateBatch,
-    } = 211,
-    /// `share.write`: The share coordinator has written such a change, or the write has failed for good.
-    ShareWritten {
+    } => write!(f, "{group} {} {records}", Named(n, partition));
+
+    /// The share coordinator has written such a change, or the write has failed for good.
+    ShareWritten = 212, "share.write" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1398,18 +1753,23 @@ pub enum Event {
         error: Option<ErrorCode>,
         /// Whether the broker has forgotten the share partition since it began the write.
         is_late: bool,
-    } = 212,
-    /// `share.expire`: The lock of records in a share group has ended without an acknowledgement.
-    ShareLockExpired {
+    } => {
+        write!(f, "{group} {} {records}", Named(n, partition))?;
+        error.map_or(Ok(()), |error| write!(f, ": {error}"))
+    };
+
+    /// The lock of records in a share group has ended without an acknowledgement.
+    ShareLockExpired = 213, "share.expire" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
         partition: TopicPartition,
         /// The offsets, their new state and their count of deliveries.
         records: StateBatch,
-    } = 213,
-    /// `share.renew`: A member of a share group gets a new lock for records that it still works on.
-    ShareRenewed {
+    } => write!(f, "{group} {} {records}", Named(n, partition));
+
+    /// A member of a share group gets a new lock for records that it still works on.
+    ShareRenewed = 214, "share.renew" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1418,32 +1778,36 @@ pub enum Event {
         records: StateBatch,
         /// How long the lock lasts.
         lock: Duration,
-    } = 214,
-    /// `share.drop`: A broker forgets what it knows of a share group in a partition, with all locks.
-    SharePartitionDropped {
+    } => write!(f, "{group} {} {records}", Named(n, partition));
+
+    /// A broker forgets what it knows of a share group in a partition, with all locks.
+    SharePartitionDropped = 215, "share.drop" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
         partition: TopicPartition,
-    } = 215,
-    /// `share.coordinate`: A broker has loaded a partition of `__share_group_state` that it leads.
-    ShareCoordinatorLoaded {
+    } => write!(f, "{group} {}", Named(n, partition));
+
+    /// A broker has loaded a partition of `__share_group_state` that it leads.
+    ShareCoordinatorLoaded = 216, "share.coordinate" by Server, about partition {
         /// The partition of `__share_group_state`.
         partition: TopicPartition,
         /// Its leader epoch.
         epoch: LeaderEpoch,
         /// How often it deletes the records before its oldest snapshot.
         prunes_every: Duration,
-    } = 216,
-    /// `share.resign`: A broker has lost such a partition.
-    ShareCoordinatorUnloaded {
+    } => write!(f, "{} epoch {epoch}", Named(n, partition));
+
+    /// A broker has lost such a partition.
+    ShareCoordinatorUnloaded = 217, "share.resign" by Server, about partition {
         /// The partition of `__share_group_state`.
         partition: TopicPartition,
         /// Its leader epoch.
         epoch: LeaderEpoch,
-    } = 217,
-    /// `share.snapshot`: A share coordinator writes, loads or deletes the snapshot of a share group in a partition.
-    ShareSnapshotKept {
+    } => write!(f, "{} epoch {epoch}", Named(n, partition));
+
+    /// A share coordinator writes, loads or deletes the snapshot of a share group in a partition.
+    ShareSnapshotKept = 218, "share.snapshot" by Server, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1454,16 +1818,50 @@ pub enum Event {
         at: Option<Offset>,
         /// Whether the former state is gone.
         is_reset: bool,
-    } = 218,
-    /// `share.assign`: A member of a share group learns which partitions it reads.
-    ShareAssigned {
+    } => {
+        write!(f, "{group} {} in {}", Named(n, partition), Named(n, log))?;
+        at.map_or(Ok(()), |at| write!(f, " @{at}"))?;
+        f.write_str(if at.is_none() { ": deleted" } else { "" })
+    };
+
+    /// A late write takes the start of a share group back. The records up to the former start are open again.
+    ShareStartRewound = 223, "share.rewind" by Server, about group partition {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// The start before.
+        from: Offset,
+        /// The start now.
+        to: Offset,
+    } => write!(f, "{group} {} {from} → {to}", Named(n, partition));
+
+    /// The broker of a group coordinator tries to initialise the state of a share partition.
+    ShareInitializing = 224, "share.initialize" by Server, about group partition {
+        /// The share group.
+        group: GroupId,
+        /// The partition.
+        partition: TopicPartition,
+        /// Which attempt of this call it is, from 1. On Kafka, the call's record is 1, and its requests have no number.
+        attempt: Option<u32>,
+    } => {
+        write!(f, "{group} {}", Named(n, partition))?;
+        attempt.map_or(Ok(()), |nth| write!(f, ", attempt {nth}"))
+    };
+
+    /// A member of a share group learns which partitions it reads.
+    ShareAssigned = 219, "share.assign" by Client, about group {
         /// The share group.
         group: GroupId,
         /// The partitions.
         partitions: Vec<TopicPartition>,
-    } = 219,
-    /// `share.process`: The application of a share consumer has worked on a record.
-    ShareProcessed {
+    } => {
+        write!(f, "{group}:{}", if partitions.is_empty() { " nothing" } else { "" })?;
+        partitions.iter().try_for_each(|it| write!(f, " {}", Named(n, it)))
+    };
+
+    /// The application of a share consumer has worked on a record.
+    ShareProcessed = 220, "share.process" by Client, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1474,9 +1872,15 @@ pub enum Event {
         deliveries: u16,
         /// Whether the work has failed.
         has_failed: bool,
-    } = 220,
-    /// `share.ack`: The application acknowledges a record. The next poll sends that.
-    ShareAcknowledging {
+    } => write!(
+        f,
+        "{} @{offset}, delivery {deliveries}{}",
+        Named(n, partition),
+        if *has_failed { ": fails" } else { "" }
+    );
+
+    /// The application acknowledges a record. The next poll sends that.
+    ShareAcknowledging = 221, "share.ack" by Client, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1485,9 +1889,10 @@ pub enum Event {
         offset: Offset,
         /// What the application says.
         kind: Acknowledgement,
-    } = 221,
-    /// `share.outcome`: The application learns whether its acknowledgements count.
-    ShareAcknowledged {
+    } => write!(f, "{} @{offset} {}", Named(n, partition), kind.name());
+
+    /// The application learns whether its acknowledgements count.
+    ShareAcknowledged = 222, "share.outcome" by Client, about group partition {
         /// The share group.
         group: GroupId,
         /// The partition.
@@ -1500,38 +1905,29 @@ pub enum Event {
         kind: Acknowledgement,
         /// Why they may not.
         error: Option<ErrorCode>,
-    } = 222,
-    /// `share.rewind`: A late write takes the start of a share group back. The records up to the former start are open again.
-    ShareStartRewound {
-        /// The share group.
-        group: GroupId,
-        /// The partition.
-        partition: TopicPartition,
-        /// The start before.
-        from: Offset,
-        /// The start now.
-        to: Offset,
-    } = 223,
-    /// `share.initialize`: The broker of a group coordinator tries to initialise the state of a share partition.
-    ShareInitializing {
-        /// The share group.
-        group: GroupId,
-        /// The partition.
-        partition: TopicPartition,
-        /// Which attempt of this call it is, from 1. On Kafka, the call's record is 1, and its requests have no number.
-        attempt: Option<u32>,
-    } = 224,
-    /// `zk.role`: A ZooKeeper server begins to look for a leader, or to serve clients.
-    ZooKeeperRoleChanged {
+    } => {
+        write!(f, "{} {first}..={last} {}", Named(n, partition), kind.name())?;
+        error.map_or(Ok(()), |error| write!(f, ": {error}"))
+    };
+
+    /// A ZooKeeper server begins to look for a leader, or to serve clients.
+    ZooKeeperRoleChanged = 104, "zk.role" by Server {
         /// Its role.
         role: ZooKeeperRole,
         /// Its `currentEpoch`.
         epoch: u32,
         /// Its leader.
         leader: Option<NodeId>,
-    } = 104,
-    /// `zk.sync`: ZooKeeper's leader sends its history to a follower.
-    ZooKeeperSynced {
+    } => {
+        write!(f, "{role}")?;
+        if let Some(leader) = leader.filter(|_| *role == ZooKeeperRole::Following) {
+            write!(f, " {leader}")?;
+        }
+        write!(f, " epoch {epoch}")
+    };
+
+    /// ZooKeeper's leader sends its history to a follower: DIFF, TRUNC or SNAP.
+    ZooKeeperSynced = 105, "zk.sync" by Server {
         /// The follower.
         follower: NodeId,
         /// How.
@@ -1540,60 +1936,82 @@ pub enum Event {
         from: Zxid,
         /// The last one in the leader's.
         to: Zxid,
-    } = 105,
-    /// `zk.propose`: ZooKeeper's leader orders a transaction.
-    ZooKeeperProposed {
+    } => write!(f, "{follower} {how} {from} → {to}");
+
+    /// ZooKeeper's leader orders a transaction.
+    ZooKeeperProposed = 106, "zk.propose" by Server {
         /// The transaction.
         zxid: Zxid,
         /// The one before it.
         previous: Zxid,
-    } = 106,
-    /// `zk.flush`: The disk of a ZooKeeper server holds its log up to a transaction.
-    ZooKeeperFlushed {
+    } => write!(f, "{zxid} after {previous}");
+
+    /// The disk of a ZooKeeper server holds its log up to a transaction.
+    ZooKeeperFlushed = 107, "zk.flush" by Server {
         /// `currentEpoch` on the disk.
         epoch: u32,
         /// The last transaction on the disk.
         last: Zxid,
-    } = 107,
-    /// `zk.commit`: A ZooKeeper server applies a committed transaction.
-    ZooKeeperApplied {
+    } => write!(f, "up to {last}, epoch {epoch}");
+
+    /// A ZooKeeper server applies a committed transaction.
+    ZooKeeperApplied = 108, "zk.commit" by Server {
         /// What it has done.
         transaction: Box<AppliedTransaction>,
-    } = 108,
-    /// `zk.expire`: ZooKeeper's leader ends a silent session.
-    ZooKeeperSessionExpired {
+    } => {
+        write!(f, "{} {} by ", transaction.call.zxid, transaction.call)?;
+        n.node(transaction.client, f)
+    };
+
+    /// ZooKeeper's leader ends a silent session.
+    ZooKeeperSessionExpired = 109, "zk.expire" by Server {
         /// The session.
         session: SessionId,
         /// Its owner.
         client: NodeId,
         /// Its timeout.
         timeout: Duration,
-    } = 109,
-    /// `zk.session`: A client of ZooKeeper connects, loses its connection, or learns that its session has expired.
-    ZooKeeperSessionChanged {
+    } => {
+        write!(f, "session {session} of ")?;
+        n.node(*client, f)?;
+        write!(f, ", silent for {} ms", timeout.as_millis())
+    };
+
+    /// A client of ZooKeeper connects, loses its connection, or learns that its session has expired.
+    ZooKeeperSessionChanged = 118, "zk.session" by Server {
         /// The session.
         session: SessionId,
         /// What the client knows now.
         state: SessionState,
         /// The server.
         server: NodeId,
-    } = 118,
-    /// `zk.answer`: A client of ZooKeeper gets the result of an operation.
-    ZooKeeperAnswered {
+    } => match state {
+        SessionState::Connected => write!(f, "{session} connected to {server}"),
+        SessionState::Disconnected => write!(f, "{session} disconnected from {server}"),
+        SessionState::Expired => write!(f, "{session} has expired, says {server}"),
+    };
+
+    /// A client of ZooKeeper gets the result of an operation.
+    ZooKeeperAnswered = 119, "zk.answer" by Server {
         /// The operation and its result.
         call: Box<ZooKeeperCall>,
         /// The watch that it has set.
         watch: Option<WatchKind>,
-    } = 119,
-    /// `zk.watch`: A client of ZooKeeper learns that a znode which it watches has changed.
-    ZooKeeperWatchFired {
+    } => {
+        write!(f, "{call} at {}", call.zxid)?;
+        f.write_str(if watch.is_some() { ", watched" } else { "" })
+    };
+
+    /// A client of ZooKeeper learns that a znode which it watches has changed.
+    ZooKeeperWatchFired = 120, "zk.watch" by Server {
         /// What has happened.
         what: ZnodeEvent,
         /// The znode.
         path: String,
-    } = 120,
-    /// `controller.request`: A broker on ZooKeeper carries out or refuses a request of a controller.
-    ControlRequestHandled {
+    } => write!(f, "{what:?} {}", printable(path));
+
+    /// A broker on ZooKeeper applies or rejects a LeaderAndIsr, UpdateMetadata or StopReplica.
+    ControlRequestHandled = 121, "controller.request" by Server {
         /// LeaderAndIsr, UpdateMetadata or StopReplica.
         api: ApiKey,
         /// The sender.
@@ -1607,67 +2025,74 @@ pub enum Event {
         is_late: bool,
         /// The error, if it was refused.
         error: Option<ErrorCode>,
-    } = 121,
-    /// `controller.forget`: A late UpdateMetadata makes a broker on ZooKeeper forget brokers that it knew as live.
-    LiveBrokersForgotten {
+    } => {
+        write!(f, "{} of {controller}, controller epoch {epoch}", api.name())?;
+        f.write_str(if *is_late { ", from a former connection" } else { "" })?;
+        error.map_or(Ok(()), |error| write!(f, " {error}"))
+    };
+
+    /// A late UpdateMetadata makes a broker on ZooKeeper forget brokers that it knew as live.
+    LiveBrokersForgotten = 136, "controller.forget" by Server {
         /// The brokers that the late list lacks.
         brokers: NodeSet,
-    } = 136,
-    /// `partition.reassign`: A committed metadata record begins, ends or cancels a move of replicas.
-    ReplicasMoved {
-        /// The partition.
-        partition: TopicPartition,
-        /// Its replicas now.
-        moved: Box<MovedReplicas>,
-        /// The offset of the record.
-        at: Offset,
-        /// Whether the active controller reports it.
-        active: bool,
-    } = 122,
-    /// `partition.retarget`: The active controller accepts a move of a partition whose last move has not ended.
-    MoveReplaced {
-        /// The partition.
-        partition: TopicPartition,
-        /// The replicas that the request asks for.
-        asked: NodeSet,
-    } = 137,
-    /// `replica.throttle`: A replica waits for the quota of replication. Its leader or the replica itself reports it.
-    ReplicaThrottled {
+    } => write!(f, "brokers {brokers}");
+
+    /// An operator's request got its response.
+    AdminDone = 75, "admin.done" by Client {
+        /// The request.
+        what: String,
+        /// The error, if it failed.
+        error: Option<ErrorCode>,
+    } => write!(f, "{what}{}", MaybeError(error));
+
+    /// A replica waits for the quota of replication. Its leader or the replica itself reports it.
+    ReplicaThrottled = 123, "replica.throttle" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The follower.
         reader: NodeId,
-    } = 123,
-    /// `log.place`: A broker with several log directories has loaded or created a log in one of them, or has moved it there.
-    LogPlaced {
+    } => write!(f, "{} on {}", Named(n, partition), Named(n, reader));
+
+    /// A broker with several log directories has loaded or created a log in one of them, or has moved it there.
+    LogPlaced = 124, "log.place" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The disk of the directory.
         disk: DiskId,
         /// The disk that it was moved from.
         from: Option<DiskId>,
-    } = 124,
-    /// `log.move`: A broker begins to copy a log to another of its directories, or cancels the copy.
-    LogMoving {
+    } => match from {
+        Some(from) => write!(f, "{} from {from} to {disk}", Named(n, partition)),
+        None => write!(f, "{} on {disk}", Named(n, partition)),
+    };
+
+    /// A broker begins to copy a log to another of its directories, or cancels the copy.
+    LogMoving = 125, "log.move" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The disk of the copy. `None` if it is given up.
         to: Option<DiskId>,
-    } = 125,
-    /// `dir.offline`: A log directory of a broker has failed, and the others go on.
-    LogDirFailed {
+    } => match to {
+        Some(to) => write!(f, "{} to {to}", Named(n, partition)),
+        None => write!(f, "{} cancelled", Named(n, partition)),
+    };
+
+    /// A log directory of a broker has failed, and the others go on.
+    LogDirFailed = 126, "dir.offline" by Server {
         /// The disk of the directory.
         disk: DiskId,
-    } = 126,
-    /// `replica.offline`: A replica is in a log directory that has failed.
-    ReplicaOffline {
+    } => write!(f, "{disk}");
+
+    /// A replica is in a log directory that has failed.
+    ReplicaOffline = 127, "replica.offline" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The disk of the directory.
         disk: DiskId,
-    } = 127,
-    /// `dir.assign`: A committed metadata record says in which log directory a broker has its replica.
-    DirectoryAssigned {
+    } => write!(f, "{} on {disk}", Named(n, partition));
+
+    /// A committed metadata record says in which log directory a broker has its replica.
+    DirectoryAssigned = 128, "dir.assign" by Server, about partition {
         /// The partition.
         partition: TopicPartition,
         /// The broker.
@@ -1678,52 +2103,10 @@ pub enum Event {
         at: Offset,
         /// Whether the active controller reports it.
         active: bool,
-    } = 128,
-    /// `broker.unregister`: A committed metadata record removes the registration of a broker.
-    BrokerUnregistered {
-        /// The broker.
-        broker: NodeId,
-        /// The offset of the record.
-        at: Offset,
-        /// Whether the active controller reports it.
-        active: bool,
-    } = 129,
-    /// `setting.change`: A committed metadata record changes a setting of brokers or of a group.
-    SettingChanged {
-        /// Whose setting it is: `broker-1`, `all brokers`, `group billing`.
-        of: String,
-        /// The key, and `=` with the value unless the setting is removed.
-        setting: String,
-        /// The offset of the record.
-        at: Offset,
-        /// Whether the active controller reports it.
-        active: bool,
-    } = 130,
-    /// `setting.apply`: A running broker takes over changed settings.
-    SettingsApplied {} = 131,
-    /// `node.version`: A process starts with another version of Kafka than the newest.
-    VersionStarted {
-        /// The version.
-        release: Release,
-    } = 132,
-    /// `quorum.voters`: A controller has other voters in its log, committed or not.
-    VotersChanged {
-        /// The voters with their disks.
-        voters: Vec<(NodeId, DirectoryId)>,
-        /// The offset of their record. `None` if they are from a snapshot, or the first voters.
-        offset: Option<Offset>,
-        /// The disk of the controller that reports it.
-        own: DirectoryId,
-    } = 133,
-    /// `admin.step`: An operator goes on with work that takes several requests. `admin.done` ends it.
-    AdminStep {
-        /// The whole work.
-        what: String,
-        /// What it does now.
-        step: String,
-    } = 134,
-    /// `dir.online`: A committed metadata record names the log directories of a broker that work.
-    DirectoriesOnline {
+    } => write!(f, "{} on {disk} of {}", Named(n, partition), Named(n, broker));
+
+    /// A committed metadata record names the log directories of a broker that work.
+    DirectoriesOnline = 135, "dir.online" by Server {
         /// The broker.
         broker: NodeId,
         /// The disks of the directories.
@@ -1732,84 +2115,99 @@ pub enum Event {
         at: Offset,
         /// Whether the active controller reports it.
         active: bool,
-    } = 135,
-    /// `program.start`: The command of a user's program starts.
-    ProgramStarted {} = 200,
-    /// `program.end`: The command of a program has ended.
-    ProgramEnded {
-        /// The exit code, or the negated number of the signal that has ended it.
-        status: i32,
-        /// Whether it had got SIGTERM from its supervisor.
-        asked: bool,
-    } = 201,
-    /// `program.print`: A program prints a line.
-    ProgramPrinted {
-        /// The line.
-        line: String,
-    } = 202,
-    /// `program.assert`: A program reaches an assertion, or announces a goal.
-    ProgramAsserted {
-        /// The name of the assertion.
-        message: String,
-        /// Whether it must hold in some run, and not always.
-        is_goal: bool,
-        /// Whether it holds.
-        holds: bool,
-        /// Its place in the program, and its values.
-        details: String,
-    } = 203,
-    /// `program.sync`: A program has synced a file.
-    ProgramSynced {
-        /// The file.
-        file: String,
-    } = 204,
-    /// `program.write`: A program has changed a file or its name. The seed picks these among all changes.
-    ProgramWrote {
-        /// The file.
-        file: String,
-    } = 225,
-    /// `program.refuse`: The simulation refuses a program something.
-    ProgramRefused {
-        /// The end of a sentence about the program.
+    } => {
+        n.node(*broker, f)?;
+        disks.iter().try_for_each(|disk| write!(f, " {disk}"))
+    };
+
+    /// A committed metadata record removes the registration of a broker.
+    BrokerUnregistered = 129, "broker.unregister" by Server {
+        /// The broker.
+        broker: NodeId,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } => n.node(*broker, f);
+
+    /// A committed metadata record changes a setting of brokers or of a group.
+    SettingChanged = 130, "setting.change" by Server {
+        /// Whose setting it is: `broker-1`, `all brokers`, `group billing`.
+        of: String,
+        /// The key, and `=` with the value unless the setting is removed.
+        setting: String,
+        /// The offset of the record.
+        at: Offset,
+        /// Whether the active controller reports it.
+        active: bool,
+    } => write!(f, "{of}: {setting}");
+
+    /// A running broker takes over changed settings.
+    SettingsApplied = 131, "setting.apply" by Server {} => f.write_str("from the metadata");
+
+    /// A process starts with another version of Kafka than the newest.
+    VersionStarted = 132, "node.version" by Server {
+        /// The version.
+        release: Release,
+    } => write!(f, "Kafka {release}");
+
+    /// A controller has other voters in its log, committed or not.
+    VotersChanged = 133, "quorum.voters" by Server {
+        /// The voters with their disks.
+        voters: Vec<(NodeId, DirectoryId)>,
+        /// The offset of their record. `None` if they are from a snapshot, or the first voters.
+        offset: Option<Offset>,
+        /// The disk of the controller that reports it.
+        own: DirectoryId,
+    } => {
+        f.write_str("controllers")?;
+        voters.iter().try_for_each(|(voter, _)| write!(f, " {}", voter.nth()))?;
+        offset.map_or(Ok(()), |offset| write!(f, " @{offset}"))?;
+        f.write_str(if voters.iter().any(|it| it.1 == *own) { "" } else { ", itself an observer" })
+    };
+
+    /// An operator goes on with work that takes several requests. `admin.done` ends it.
+    AdminStep = 134, "admin.step" by Client {
+        /// The whole work.
         what: String,
-    } = 205,
-    /// `program.fetch`: A program's client library gets records.
-    ProgramFetched {
-        /// The partition.
-        partition: TopicPartition,
-        /// The first offset.
-        from: Offset,
-        /// One past the last offset.
-        to: Offset,
-        /// How many records these are.
-        records: u32,
-    } = 206,
-    /// `program.commit`: A program's commit of another offset is acknowledged.
-    ProgramCommitted {
-        /// The group.
-        group: GroupId,
-        /// The partition.
-        partition: TopicPartition,
-        /// The next offset to read.
-        offset: Offset,
-    } = 207,
-    /// `program.rebalance`: A program joins its group again, or is assigned other partitions.
-    ProgramRebalances {
-        /// The group.
-        group: GroupId,
-    } = 208,
-    /// `program.request`: A program sends a request to a broker.
-    ProgramRequest {
+        /// What it does now.
+        step: String,
+    } => write!(f, "{what}: {step}");
+
+    /// A disk operation failed.
+    DiskFailed = 76, "disk.fail" by Server {
+        /// The file.
+        file: String,
+        /// The error.
+        error: DiskError,
+    } => write!(f, "{file} {}", error);
+
+    /// A process exits: after a controlled shutdown, or on a fatal error.
+    Halted = 77, "node.halt" by Server {
+        /// The reason.
+        why: HaltReason,
+    } => write!(f, "{}", why);
+
+    /// A program has changed a file or its name. The seed picks these among all changes.
+    ProgramWrote = 225, "program.write" by Client {
+        /// The file.
+        file: String,
+    } => f.write_str(file);
+
+    /// A program sends a request to a broker.
+    ProgramRequest = 226, "program.request" by Client {
         /// Its main fields.
         request: Box<Exchange>,
-    } = 226,
-    /// `program.response`: A program's machine gets a response.
-    ProgramResponse {
+    } => request.show("to", n, f);
+
+    /// A program's machine gets a response.
+    ProgramResponse = 227, "program.response" by Client {
         /// Its main fields and error codes.
         response: Box<Exchange>,
-    } = 227,
-    /// `program.disconnect`: A program cannot connect, or loses a connection.
-    ProgramDisconnected {
+    } => response.show("from", n, f);
+
+    /// A program cannot connect, or loses a connection.
+    ProgramDisconnected = 228, "program.disconnect" by Client {
         /// The broker or program at the other end.
         peer: NodeId,
         /// The number of the connection, as in [`Exchange`].
@@ -1820,21 +2218,28 @@ pub enum Event {
         was_open: bool,
         /// How many requests are left without a response.
         in_flight: u32,
-    } = 228,
-    /// `program.ready`: A program passes its readiness check, or a job has completed.
-    ProgramReady {
+    } => {
+        let what = if *was_open { "loses its connection" } else { "cannot connect" };
+        write!(f, "{what} to {}: {why}", Named(n, peer))?;
+        if *in_flight == 0 { Ok(()) } else { write!(f, ", {in_flight} in flight") }
+    };
+
+    /// A program passes its readiness check, or a job has completed.
+    ProgramReady = 229, "program.ready" by Client {
         /// What has shown it.
         how: String,
-    } = 229,
-    /// `http.request`: A built-in HTTP client sends a request.
-    HttpRequest {
+    } => f.write_str(how);
+
+    /// A built-in HTTP client sends a request.
+    HttpRequest = 230, "http.request" by Client {
         /// The id of the input that it carries.
         id: u64,
         /// Its method and URL.
         request: String,
-    } = 230,
-    /// `http.response`: A built-in HTTP client gets a response, or its request fails.
-    HttpResponse {
+    } => write!(f, "id {id}: {request}");
+
+    /// A built-in HTTP client gets a response, or its request fails.
+    HttpResponse = 231, "http.response" by Client {
         /// The id of the request's input.
         id: u64,
         /// The server, if it was reached.
@@ -1845,9 +2250,15 @@ pub enum Event {
         accepted: Option<bool>,
         /// The start of the body, or why there is no response.
         details: String,
-    } = 231,
-    /// `http.serve`: A built-in HTTP server handles a request.
-    HttpServed {
+    } => {
+        let outcome = accepted.map_or("open", |it| if it { "accepted" } else { "refused" });
+        write!(f, "id {id}: {outcome}")?;
+        status.map_or(Ok(()), |status| write!(f, " with {status}"))?;
+        if details.is_empty() { Ok(()) } else { write!(f, ", {details}") }
+    };
+
+    /// A built-in HTTP server handles a request.
+    HttpServed = 232, "http.serve" by Client {
         /// The client.
         peer: NodeId,
         /// The method and path.
@@ -1856,16 +2267,14 @@ pub enum Event {
         status: Option<u16>,
         /// What else matters.
         details: String,
-    } = 232,
-    /// `admin.done`: An operator's request got its response.
-    AdminDone {
-        /// The request.
-        what: String,
-        /// The error, if it failed.
-        error: Option<ErrorCode>,
-    } = 75,
-    /// `logs.load`: A broker begins to load the data that `log_recovery` states.
-    LogsLoading {
+    } => {
+        write!(f, "{request} from {}", Named(n, peer))?;
+        status.map_or(Ok(()), |status| write!(f, ": {status}"))?;
+        if details.is_empty() { Ok(()) } else { write!(f, ", {details}") }
+    };
+
+    /// A broker begins to load the data that `log_recovery` states.
+    LogsLoading = 240, "logs.load" by Server {
         /// The bytes to recover. 0 after a clean shutdown.
         bytes: u64,
         /// `num.recovery.threads.per.data.dir`
@@ -1874,65 +2283,75 @@ pub enum Event {
         lacks_threads: bool,
         /// How long it takes.
         takes: Duration,
-    } = 240,
-    /// `logs.close`: A broker begins to close the data that `log_recovery` states.
-    LogsClosing {
+    } => write!(f, "{bytes} bytes to recover, {threads} threads, {} ms", Millis(*takes));
+
+    /// A broker begins to close the data that `log_recovery` states.
+    LogsClosing = 241, "logs.close" by Server {
         /// How long it takes.
         takes: Duration,
-    } = 241,
-    /// `pod.ready`: A pod becomes ready.
-    PodReady {} = 242,
-    /// `pod.unready`: The readiness probe of a ready pod has failed.
-    PodUnready {
+    } => write!(f, "{} ms", Millis(*takes));
+
+    /// A pod becomes ready.
+    PodReady = 242, "pod.ready" by Server {} => f.write_str("the pod is ready");
+
+    /// The readiness probe of a ready pod has failed.
+    PodUnready = 243, "pod.unready" by Server {
         /// The reason.
         why: String,
-    } = 243,
-    /// `pod.unhealthy`: A liveness or startup probe has failed, so the container gets SIGTERM.
-    PodUnhealthy {
+    } => f.write_str(why);
+
+    /// A liveness or startup probe has failed, so the container gets SIGTERM.
+    PodUnhealthy = 244, "pod.unhealthy" by Server {
         /// The reason.
         why: String,
-    } = 244,
-    /// `pod.kill`: The grace period is over, so the container gets SIGKILL.
-    PodKilled {
+    } => f.write_str(why);
+
+    /// The grace period is over, so the container gets SIGKILL.
+    PodKilled = 245, "pod.kill" by Server {
         /// The reason.
         why: String,
-    } = 245,
-    /// `pod.backoff`: A pod is in CrashLoopBackOff.
-    PodBackOff {
+    } => f.write_str(why);
+
+    /// A pod is in CrashLoopBackOff.
+    PodBackOff = 246, "pod.backoff" by Server {
         /// The time until its next container starts.
         delay: Duration,
-    } = 246,
-    /// `pod.loop`: The container of a pod has failed at least three times in a row.
-    PodCrashLoop {
+    } => write!(f, "{} ms", Millis(*delay));
+
+    /// The container of a pod has failed at least three times in a row.
+    PodCrashLoop = 247, "pod.loop" by Server {
         /// How often.
         failures: u32,
         /// The last reason.
         why: String,
         /// Whether the run gives up waiting for the pod.
         is_lasting: bool,
-    } = 247,
-    /// `pod.pending`: A new pod waits for its volume.
-    PodPending {} = 248,
-    /// `pod.delete`: A rolling update or a drain deletes a pod.
-    PodDeleted {
+    } => write!(f, "{failures} failures, the last: {why}");
+
+    /// A new pod waits for its volume.
+    PodPending = 248, "pod.pending" by Server {} => f.write_str("the volume is not attached");
+
+    /// A rolling update or a drain deletes a pod.
+    PodDeleted = 249, "pod.delete" by Server {
         /// Which one.
         by: String,
-    } = 249,
-    /// `pod.spare`: A rolling update or a drain may not delete a pod yet.
-    PodSpared {
+    } => f.write_str(by);
+
+    /// A rolling update or a drain may not delete a pod yet.
+    PodSpared = 250, "pod.spare" by Server {
         /// The reason.
         why: String,
-    } = 250,
-    /// `disk.fail`: A disk operation failed.
-    DiskFailed {
-        /// The file.
-        file: String,
-        /// The error.
-        error: DiskError,
-    } = 76,
-    /// `node.halt`: A process exits: after a controlled shutdown, or on a fatal error.
-    Halted {
-        /// The reason.
-        why: HaltReason,
-    } = 77,
+    } => f.write_str(why);
+
+    /// Metadata makes a leader forget its ISR proposal, which the controller may still accept.
+    IsrProposalForgotten = 251, "isr.forget" by Server, about partition {
+        /// The partition.
+        partition: TopicPartition,
+        /// The partition epoch of the metadata and of the proposal.
+        partition_epoch: PartitionEpoch,
+        /// The current ISR.
+        from: NodeSet,
+        /// The proposed ISR.
+        to: NodeSet,
+    } => write!(f, "{} {from} → {to}", Named(n, partition));
 }

@@ -5,7 +5,6 @@ use core::fmt::{self, Formatter};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Event, EventNames};
 use crate::{
     printable::printable,
     protocol::api::zookeeper::{KeeperError, SessionId, ZnodeEvent, Zxid},
@@ -108,47 +107,5 @@ impl fmt::Display for ZooKeeperCall {
             write!(f, " {}", printable(&self.path))?;
         }
         self.error.map_or(Ok(()), |error| write!(f, ": {error:?}"))
-    }
-}
-
-/// Writes an event about ZooKeeper. Writes nothing for other events.
-pub(super) fn write(event: &Event, names: &dyn EventNames, f: &mut Formatter<'_>) -> fmt::Result {
-    match event {
-        Event::ZooKeeperRoleChanged { role, epoch, leader } => {
-            write!(f, "{role}")?;
-            if let Some(leader) = leader.filter(|_| *role == ZooKeeperRole::Following) {
-                write!(f, " {leader}")?;
-            }
-            write!(f, " epoch {epoch}")
-        }
-        Event::ZooKeeperSynced { follower, how, from, to } => write!(f, "{follower} {how} {from} → {to}"),
-        Event::ZooKeeperProposed { zxid, previous } => write!(f, "{zxid} after {previous}"),
-        Event::ZooKeeperFlushed { epoch, last } => write!(f, "up to {last}, epoch {epoch}"),
-        Event::ZooKeeperApplied { transaction } => {
-            write!(f, "{} {} by ", transaction.call.zxid, transaction.call)?;
-            names.node(transaction.client, f)
-        }
-        Event::ZooKeeperSessionExpired { session, client, timeout } => {
-            write!(f, "session {session} of ")?;
-            names.node(*client, f)?;
-            write!(f, ", silent for {} ms", timeout.as_millis())
-        }
-        Event::ZooKeeperSessionChanged { session, state, server } => match state {
-            SessionState::Connected => write!(f, "{session} connected to {server}"),
-            SessionState::Disconnected => write!(f, "{session} disconnected from {server}"),
-            SessionState::Expired => write!(f, "{session} has expired, says {server}"),
-        },
-        Event::ZooKeeperAnswered { call, watch } => {
-            write!(f, "{call} at {}", call.zxid)?;
-            f.write_str(if watch.is_some() { ", watched" } else { "" })
-        }
-        Event::ZooKeeperWatchFired { what, path } => write!(f, "{what:?} {}", printable(path)),
-        Event::LiveBrokersForgotten { brokers } => write!(f, "brokers {brokers}"),
-        Event::ControlRequestHandled { api, controller, epoch, is_late, error, .. } => {
-            write!(f, "{} of {controller}, controller epoch {epoch}", api.name())?;
-            f.write_str(if *is_late { ", from a former connection" } else { "" })?;
-            error.map_or(Ok(()), |error| write!(f, " {error}"))
-        }
-        _ => Ok(()),
     }
 }
