@@ -15,6 +15,8 @@ pub mod trace;
 pub mod judge;
 #[path = "../judge/src/check/mod.rs"]
 pub mod check;
+#[path = "../guests/src/lib.rs"]
+pub mod guests;
 pub mod acted;
 #[path = "../trace/src/secrets/mod.rs"]
 pub mod secrets;

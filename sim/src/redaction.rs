@@ -4,8 +4,8 @@ use crate::secrets::Secrets;
 use crate::{
     Run,
     check::Violation,
+    guests::ProgramOutcome,
     judge::{journal::InputTrail, unshown::Unshown},
-    world::ProgramOutcome,
 };
 
 impl Secrets {

@@ -191,7 +191,7 @@ pub struct Run {
     /// The processor time of the run. This is the only value here that differs between machines.
     pub cpu: Duration,
     /// What has become of the user's programs.
-    pub programs: crate::world::ProgramOutcome,
+    pub programs: crate::guests::ProgramOutcome,
     /// The goals of the programs' assertions, and how often each was reached.
     pub assertions: BTreeMap<String, u64>,
     /// The state of the cluster at the end, if the options ask for it.

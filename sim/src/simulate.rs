@@ -3,6 +3,7 @@
 pub mod branches;
 mod calm;
 pub mod internal_topics;
+mod hosting;
 mod judging;
 mod security;
 mod links;
@@ -76,12 +77,15 @@ use crate::{
         disk::{Disk, DiskConfig},
         engine,
         latency::Latency,
-        prepare_kafka,
     },
 };
 
-use self::links::network_of;
-pub use self::{judging::setup_of, security::auth_setup};
+use self::{hosting::Results, links::network_of};
+pub use self::{
+    hosting::{prepare_kafka, prepare_programs},
+    judging::setup_of,
+    security::auth_setup,
+};
 
 /// Runs a scenario with a seed.
 ///
@@ -128,7 +132,7 @@ fn resolved(scenario: &Scenario, seed: u64, options: &mut Options) -> Scenario {
     }
     if scenario.kafka.is_some() {
         options.without.extend(blinded_by(&gaps_on_kafka(&scenario.topology)));
-        options.without.extend(blinded_by(&crate::world::missing_lines(&scenario).unwrap_or_default()));
+        options.without.extend(blinded_by(&crate::guests::missing_lines(&scenario).unwrap_or_default()));
         options.reseed = options.reseed.or(variant_seed(&scenario, seed).map(|seed| (Instant::ZERO, seed)));
     }
     let report_first = scenario.origin.as_ref().and_then(|it| it.report_first.as_ref());
@@ -142,40 +146,18 @@ fn variant_seed(scenario: &Scenario, seed: u64) -> Option<u64> {
     Some(nth_seed(scenario.first_seed(seed), variant.into()))
 }
 
-/// The world with its inputs, programs and real servers.
-fn populated(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNames) -> World {
-    let mut world = build(scenario, seed, options, names);
-    let first = scenario.first_seed(seed);
-    if scenario.has_input() {
-        world.add_inputs(scenario, first);
-    }
-    if scenario.starts_commands() {
-        world.add_programs(scenario, first, options.keep_files.as_deref());
-    }
-    with_real_servers(world, scenario, seed, options)
-}
-
-fn with_real_servers(mut world: World, scenario: &Scenario, seed: u64, options: &Options) -> World {
-    if scenario.kafka.is_some() {
-        let seed = variant_seed(scenario, seed).unwrap_or(scenario.first_seed(seed));
-        world.add_kafka(scenario, scenario.cluster_seed(seed), options.keep_files.as_deref());
-    }
-    world
-}
-
 fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare: Preparation) -> Run {
     let unplanned = nemesis::lacks_planner(scenario);
     let (scenario, names) = (&resolved(scenario, seed, options), SharedNames::default());
-    let mut world = populated(scenario, seed, options, &names);
+    let mut world = build(scenario, seed, options, &names);
+    let inputs = hosting::populate(&mut world, scenario, seed, options);
     let other = scenario.of_other_cluster().map(|other| {
         let (options, names) =
             (&mut two_clusters::options_of_other(scenario, options), SharedNames::default());
         let other = resolved(&other, seed, options);
-        let theirs = build(&other, seed, options, &names);
-        world.join(
-            with_real_servers(theirs, &other, seed, options),
-            two_clusters::mirror_ends([scenario, &other]),
-        );
+        let mut theirs = build(&other, seed, options, &names);
+        hosting::add_real_servers(&mut theirs, &other, seed, options);
+        world.join(theirs, two_clusters::mirror_ends([scenario, &other]));
         (other, names)
     });
     prepare(&mut world);
@@ -194,9 +176,9 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
             std::mem::replace(&mut *guard, build(scenario, seed, &mut Options::default(), &names))
         }
     };
-    let theirs = world.finish_partner(panic.is_none());
-    let outcome = world.finish(panic.is_none());
-    let judges = [outcome.judge.as_ref(), theirs.as_ref().and_then(|it| it.judge.as_ref())];
+    let theirs = world.take_partner().map(|it| hosting::finish(it, &Default::default(), panic.is_none()));
+    let outcome = hosting::finish(world, &inputs, panic.is_none());
+    let judges = [outcome.world.judge.as_ref(), theirs.as_ref().and_then(|it| it.world.judge.as_ref())];
     let compared = two_clusters::compare(scenario, judges);
     let panic = panic.filter(|_| !options.without.contains("no_panics"));
     let mut run = report(scenario, seed, outcome, panic, &names, options);
@@ -755,7 +737,7 @@ fn aborts_every(topology: &file::Topology) -> Duration {
 fn report(
     scenario: &Scenario,
     seed: u64,
-    outcome: Outcome,
+    Results { world: outcome, mut programs }: Results,
     panic: Option<panics::Panic>,
     names: &SharedNames,
     options: &Options,
@@ -774,7 +756,6 @@ fn report(
         setup_done,
         settled,
         observed,
-        mut programs,
         full_links,
         saturations,
         acted,

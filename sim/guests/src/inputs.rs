@@ -12,10 +12,13 @@ use trial_services::{
     registry::{Format, Registry},
 };
 
-use super::{World, clock::EPOCH};
-use crate::scenario::{
-    Scenario,
-    input::{Input, Sender, Target},
+use super::ProgramOutcome;
+use crate::{
+    scenario::{
+        Scenario,
+        input::{Input, Sender, Target},
+    },
+    world::{World, clock::EPOCH},
 };
 
 /// The inputs of all clients.
@@ -85,38 +88,33 @@ impl Inputs {
     pub fn of(&self, actor: usize) -> Option<&Arc<Generator>> {
         self.generators.get(&actor)
     }
-}
-
-impl World {
-    /// Gives the clients their inputs. Must be called before the programs are added.
-    pub fn add_inputs(&mut self, scenario: &Scenario, seed: u64) {
-        if let Err(why) = scenario.check_variables() {
-            return self.give_up_programs(None, why);
-        }
-        self.inputs = match Inputs::with_variables(scenario, |sender| scenario.variables_of(sender)) {
-            Ok(inputs) => Arc::new(inputs),
-            Err((_, error)) => return self.give_up_programs(None, error.message),
-        };
-        for client in scenario.clients() {
-            let Some(generator) = self.inputs.of(client.actor).cloned() else { continue };
-            let (inputs, node) = (self.inputs.clone(), client.id);
-            let fill = move |record: NewRecord, now: Instant| {
-                let filled = filled(record, &generator, node.nth(), seed, now);
-                filled.map_err(|why| inputs.failure.set(format!("{} cannot send: {why}", client.name))).ok()
-            };
-            self.director.workload.set_input(node, Box::new(fill));
-        }
-    }
 
     /// Adds the files and the failure of the inputs to the outcome.
-    pub(super) fn finish_inputs(&mut self) {
-        self.of_programs
-            .files_read
-            .extend(self.inputs.generators.values().flat_map(|it| it.files()).cloned());
-        if let Some(why) = self.inputs.failure.get() {
-            self.of_programs.trouble.get_or_insert((None, why.clone()));
+    pub(super) fn report(&self, outcome: &mut ProgramOutcome) {
+        outcome.files_read.extend(self.generators.values().flat_map(|it| it.files()).cloned());
+        if let Some(why) = self.failure.get() {
+            outcome.trouble.get_or_insert((None, why.clone()));
         }
     }
+}
+
+/// Gives the clients their inputs. If one cannot be read, the run ends before it begins.
+pub fn add_inputs(world: &mut World, scenario: &Scenario, seed: u64) -> Arc<Inputs> {
+    let read = scenario.check_variables().and_then(|()| {
+        Inputs::with_variables(scenario, |sender| scenario.variables_of(sender))
+            .map_err(|(_, error)| error.message)
+    });
+    let all = Arc::new(read.map_err(|why| world.give_up_programs(None, why)).unwrap_or_default());
+    for client in scenario.clients() {
+        let Some(generator) = all.of(client.actor).cloned() else { continue };
+        let (inputs, node) = (all.clone(), client.id);
+        let fill = move |record: NewRecord, now: Instant| {
+            let filled = filled(record, &generator, node.nth(), seed, now);
+            filled.map_err(|why| inputs.failure.set(format!("{} cannot send: {why}", client.name))).ok()
+        };
+        world.director.workload.set_input(node, Box::new(fill));
+    }
+    all
 }
 
 /// A numbered record with its content. Its tag becomes its id.

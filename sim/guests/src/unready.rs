@@ -25,7 +25,7 @@ pub struct UnreadyProgram {
 
 impl UnreadyProgram {
     /// Adds the program's own error to the headline.
-    pub(crate) fn violation(self, judge: &Judge) -> Violation {
+    pub fn violation(self, judge: &Judge) -> Violation {
         let (programs, context) = (&judge.history().programs, &judge.scene().setup.program_context);
         let processes = programs.output.processes(context);
         let last_error =

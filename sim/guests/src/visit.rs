@@ -3,7 +3,8 @@
 use trial_model::{time::Instant, units::NodeId};
 use trial_programs::{Machine, Stage};
 
-use super::{NodeIndex, World, clock::NodeClock};
+use super::{kafka::Cluster, programs::Programs};
+use crate::world::{NodeIndex, World, clock::NodeClock};
 
 /// Where the world stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,43 +72,52 @@ impl Visit<'_> {
     }
 }
 
-impl World {
-    /// Calls `callback` at every [`Point`], if `node` runs a program or a server of Apache Kafka. The first call comes before
-    /// the machine starts.
-    pub fn visit(&mut self, node: NodeId, callback: Box<dyn FnMut(&mut Visit<'_>) -> AfterVisit + Send>) {
-        self.visitor = Some(Visitor { node: self.index_of(node), callback });
+/// Calls `callback` at every [`Point`], if `node` runs a program or a server of Apache Kafka. The first call comes before
+/// the machine starts.
+pub fn visit(world: &mut World, node: NodeId, callback: Box<dyn FnMut(&mut Visit<'_>) -> AfterVisit + Send>) {
+    let visitor = Some(Visitor { node: world.index_of(node), callback });
+    if let Some(programs) = world.guests::<Programs>().filter(|it| it.has(node)) {
+        *programs.visitor() = visitor;
+    } else if let Some(cluster) = world.guests::<Cluster>() {
+        *cluster.visitor() = visitor;
     }
+}
 
-    pub(super) fn visit_between_instants(&mut self) {
-        if let Some(next) = self.next_due() {
-            let mut programs = self.programs.take();
-            self.call_visitor(Point::BeforeInstant(next), programs.as_deref_mut());
-            self.programs = programs;
-        }
-    }
+/// Guests whose machines can have a visitor.
+pub(super) trait Visited {
+    fn visitor(&mut self) -> &mut Option<Visitor>;
 
-    pub(super) fn visit_before_step(
+    fn machine_of(
         &mut self,
+        world: &World,
         index: NodeIndex,
-        programs: Option<&mut super::programs::Programs>,
-    ) {
-        if self.visitor.as_ref().is_some_and(|it| it.node == index) {
-            self.call_visitor(Point::BeforeStep(self.slots[index].nth + 1), programs);
+    ) -> Option<(&mut Machine, &mut Stage, ClockShift)>;
+
+    fn visit_between_instants(&mut self, world: &mut World) {
+        if self.visitor().is_some()
+            && let Some(next) = world.next_due()
+        {
+            self.call_visitor(world, Point::BeforeInstant(next));
         }
     }
 
-    fn call_visitor(&mut self, point: Point, programs: Option<&mut super::programs::Programs>) {
-        let Some(Visitor { node, callback }) = &mut self.visitor else { return };
-        let (index, slot) = (*node, &self.slots[*node]);
-        let of_program = programs.and_then(|it| it.machine_of(slot.id));
-        let of_server = self.kafka.as_mut().and_then(|it| it.machine_of(index));
-        let Some((machine, stage, shift)) = of_program.or(of_server) else { return };
-        let events = self.batch.earlier + self.batch.events.len();
-        match callback(&mut Visit { now: self.now, point, events, machine, stage, clock: &slot.clock, shift })
-        {
-            AfterVisit::Continue => {}
-            AfterVisit::Wake => self.look_at(index, self.now),
-            AfterVisit::End => self.ended = true,
+    fn visit_before_step(&mut self, world: &mut World, index: NodeIndex) {
+        if self.visitor().as_ref().is_some_and(|it| it.node == index) {
+            self.call_visitor(world, Point::BeforeStep(world.slots[index].nth + 1));
         }
+    }
+
+    fn call_visitor(&mut self, world: &mut World, point: Point) {
+        let Some(mut visitor) = self.visitor().take() else { return };
+        let (index, now, events) = (visitor.node, world.now(), world.event_count());
+        if let Some((machine, stage, shift)) = self.machine_of(world, index) {
+            let clock = &world.slots[index].clock;
+            match (visitor.callback)(&mut Visit { now, point, events, machine, stage, clock, shift }) {
+                AfterVisit::Continue => {}
+                AfterVisit::Wake => world.look_at(index, now),
+                AfterVisit::End => world.end_run(),
+            }
+        }
+        *self.visitor() = Some(visitor);
     }
 }

@@ -16,11 +16,12 @@ use trial_model::{config::Release, museum::Museum};
 pub use trial_programs::on_one_cpu;
 use trial_programs::{Branch, Forked};
 
-use super::{branches::Course, build, populated, put_reported_first, report, resolved, variant_seed};
+use super::{branches::Course, build, hosting, put_reported_first, report, resolved, variant_seed};
 use crate::{
     Engine, Options, Run, Scenario,
     cpu::ThreadClock,
     family::{branch_time, trunk_seed},
+    guests::{Inputs, stages},
     panics,
     run::Progress,
     scenario::values::Span,
@@ -81,6 +82,7 @@ struct Trunk {
     /// Must be gone before the machines run or end.
     snapshot: Option<trial_programs::Trunk>,
     world: World,
+    inputs: Arc<Inputs>,
     nodes: Nodes,
     names: SharedNames,
     premises: Premises,
@@ -139,9 +141,10 @@ impl Trunk {
         let (callback, names) = (Arc::<Mutex<Callback>>::default(), SharedNames::default());
         let current = callback.clone();
         options.progress = Some(Box::new(move |at| locked(&current).as_mut().is_none_or(|it| it(at))));
-        let mut world = populated(&course.0, course.1, &mut options, &names);
+        let mut world = build(&course.0, course.1, &mut options, &names);
+        let inputs = hosting::populate(&mut world, &course.0, course.1, &options);
         world.become_trunk();
-        Trunk { snapshot: None, world, nodes: Nodes::default(), names, premises, course, callback }
+        Trunk { snapshot: None, world, inputs, nodes: Nodes::default(), names, premises, course, callback }
     }
 
     /// Changes to another course. Returns false if the trunk has already left it, or has gone too far.
@@ -198,9 +201,9 @@ impl Trunk {
     ) -> io::Result<Vec<u8>> {
         let mut snapshot = match self.snapshot.take() {
             Some(snapshot) => snapshot,
-            None => trial_programs::Trunk::new(&mut self.world.stages())?,
+            None => trial_programs::Trunk::new(&mut stages(&mut self.world))?,
         };
-        let forked = snapshot.fork(&mut self.world.stages())?;
+        let forked = snapshot.fork(&mut stages(&mut self.world))?;
         match forked {
             Forked::Branch(branch) => {
                 self.world.take_future(own, scenario, trunk_seed(seed));
@@ -242,7 +245,7 @@ impl Trunk {
         options: &mut Options,
     ) -> Option<Run> {
         let began = ThreadClock::start();
-        let of_trunk: Duration = self.world.stages().iter().map(|it| it.stage.processor_time()).sum();
+        let of_trunk: Duration = stages(&mut self.world).iter().map(|it| it.stage.processor_time()).sum();
         let (mut line, mut callback) = (branch.line.try_clone().ok()?, options.progress.take());
         let listener = std::thread::Builder::new().stack_size(64 << 10);
         let stop = listener.spawn(move || line.read_exact(&mut [0])).ok()?;
@@ -256,7 +259,7 @@ impl Trunk {
             return None;
         }
         let panic = panics::catch(|| self.nodes.run(&mut world));
-        let outcome = world.finish(panic.is_none());
+        let outcome = hosting::finish(world, &self.inputs, panic.is_none());
         let panic = panic.filter(|_| !options.without.contains("no_panics"));
         let mut run = report(scenario, seed, outcome, panic, &self.names, options);
         put_reported_first(scenario, &mut run);

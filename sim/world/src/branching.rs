@@ -4,47 +4,43 @@
 //! triggers have their counts, and the judge has the premises of the faults that follow.
 
 use trial_model::time::Instant;
-use trial_programs::StageMachines;
 
 use super::{Observing, World};
 use crate::{run::Progress, scenario::Scenario};
 
 impl World {
     /// Must be called before the first instant.
-    pub(crate) fn become_trunk(&mut self) {
+    pub fn become_trunk(&mut self) {
         self.observing = Observing::Postponed(Vec::new());
         self.director.record_inputs();
     }
 
     /// Closes the current instant. Returns whether the trunk must stop: the next one is not before `stop`, or without that
     /// not before the branch time.
-    pub(crate) fn has_reached(&mut self, stop: Option<Instant>) -> bool {
+    pub fn has_reached(&mut self, stop: Option<Instant>) -> bool {
         self.close_instant();
         let Some(next) = self.next_due() else { return true };
         let stop = stop.or(self.branch_instant()).unwrap_or(Instant::ZERO);
         self.director.stack_ready().is_some() && next >= stop.min(self.director.phase().1)
     }
 
-    pub(crate) fn can_branch(&self) -> bool {
+    /// Whether the run has begun, and its chaos phase is not over.
+    pub fn can_branch(&self) -> bool {
         !self.ended && self.now > Instant::ZERO && !self.director.is_past_chaos()
     }
 
-    pub(crate) fn progress_now(&self) -> Progress {
+    /// How far the run has come.
+    pub fn progress_now(&self) -> Progress {
         let (phase, phase_ends) = self.director.phase();
         Progress { at: self.now, phase, phase_ends }
     }
 
-    pub(crate) fn stages(&mut self) -> Vec<StageMachines<'_>> {
-        let of_programs = self.programs.iter_mut().map(|it| it.stage_machines());
-        of_programs.chain(self.kafka.iter_mut().map(|it| it.stage_machines())).collect()
-    }
-
     /// Brings the plan and the seeds of a new world to the trunk's instant. Fails if its run would have differed by then.
-    pub(crate) fn catch_up_with(&mut self, trunk: &World) -> Result<(), &'static str> {
+    pub fn catch_up_with(&mut self, trunk: &World) -> Result<(), &'static str> {
         self.director.catch_up_with(&trunk.director, trunk.now, &mut self.names)?;
         let ends = [self.director.phase().1, trunk.director.phase().1];
         if ends[0] != ends[1] {
-            let load = trunk.programs.iter().filter_map(|it| it.next_request());
+            let load = trunk.guests.iter().filter_map(|it| it.next_request());
             if load.chain(trunk.director.next_load()).any(|next| next >= ends[0].min(ends[1])) {
                 return Err("the load depends on the end of the chaos phase");
             }
@@ -58,15 +54,15 @@ impl World {
     }
 
     /// Takes the faults, phases and seeds of a world that has caught up.
-    pub(crate) fn take_future(&mut self, own: World, scenario: &Scenario, trunk_seed: u64) {
+    pub fn take_future(&mut self, own: World, scenario: &Scenario, trunk_seed: u64) {
         self.seeds = own.seeds;
         self.director.take_future(own.director);
         let delay = self.director.stack_ready().unwrap_or_default().since(Instant::ZERO);
-        self.programs.iter_mut().for_each(|it| it.take_future(scenario, trunk_seed, delay));
+        self.all_guests().for_each(|it| it.take_future(scenario, trunk_seed, delay));
     }
 
     /// Takes the observers of a new world, and shows them the run so far. Returns false if they would have ended it.
-    pub(crate) fn take_observers(&mut self, own: &mut World) -> bool {
+    pub fn take_observers(&mut self, own: &mut World) -> bool {
         std::mem::swap(&mut self.observing, &mut own.observing);
         own.observing.show_to(&mut self.observing);
         self.director.forget_inputs();

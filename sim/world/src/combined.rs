@@ -66,8 +66,8 @@ impl World {
             Control::Tell(..) => {}
             Control::Upgrade { to, .. } => self.slots[of_controller].install(*to),
             // A real server has one file system.
-            Control::BeginDisk(..) | Control::BeginDir(..) | Control::EndDisk(..) if self.kafka.is_some() => {
-            }
+            Control::BeginDisk(..) | Control::BeginDir(..) | Control::EndDisk(..)
+                if self.guests.has_servers() => {}
             Control::BeginDir(_, dir, id, fault) => {
                 if self.slots[of_broker].disk_named(dir).is_some_and(|disk| disk.is_first()) {
                     self.begin_disk_fault(of_controller, *id, *fault);
@@ -88,7 +88,7 @@ impl World {
         for role in roles {
             self.begin_node(role);
         }
-        if self.kafka.is_none() && self.is_alive(roles[1]) {
+        if !self.guests.has_servers() && self.is_alive(roles[1]) {
             self.slots[roles[1]].hold();
             self.role_changes.starting.insert(broker);
         }

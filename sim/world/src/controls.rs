@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{
-    Life, NodeIndex, World,
+    Guests, Life, NodeIndex, World,
     director::{Control, Recovery, stack_faults::StackControl, workload::MIRROR},
     disk::{DamagedAt, DiskFault},
     network::FaultId,
@@ -36,7 +36,7 @@ impl World {
 
     pub(super) fn apply_to_node(&mut self, control: Control) {
         let now = self.now;
-        if self.kafka.is_some() && self.apply_to_kafka(&control) || self.apply_to_program(&control) {
+        if self.any_guests(|guests, world| guests.apply(world, &control)) {
             return;
         }
         match control {
@@ -58,7 +58,8 @@ impl World {
                 let index = self.index_of(node);
                 self.slots[index].slow = by;
             }
-            Control::Preempt(node, id, fault) => self.preempt(node, id, fault),
+            // These concern only programs.
+            Control::Preempt(..) | Control::BeginRequests(..) | Control::EndRequests(..) => {}
             Control::JumpClock(node, by) => {
                 let index = self.index_of(node);
                 self.slots[index].clock.jump(by);
@@ -88,11 +89,8 @@ impl World {
                         Control::Tell(node, NodeCommand::Shutdown)
                     });
                 }
-                StackControl::Pace(id, factor) => {
-                    self.director.set_pace(self.now, node, id, factor);
-                    self.apply_to_peers(node, StackControl::Pace(id, factor));
-                }
-                other => self.apply_to_peers(node, other),
+                StackControl::Pace(id, factor) => self.director.set_pace(self.now, node, id, factor),
+                _ => {}
             },
             Control::DamageFile(node, id, wanted) => {
                 let index = self.index_of(node);
@@ -116,8 +114,6 @@ impl World {
             Control::EndLink(id) => {
                 self.network.end(id, now);
             }
-            Control::BeginRequests(node, fault) => self.fail_requests(node, *fault, true),
-            Control::EndRequests(node, fault) => self.fail_requests(node, *fault, false),
             Control::Pods(fault) => self.apply_to_pods(*fault),
             Control::Tell(node, command) => {
                 if matches!(command, NodeCommand::Shutdown) {
@@ -141,7 +137,8 @@ impl World {
                 }
                 let now = self.now;
                 self.show_batch();
-                let recovery = self.recent_recovery().unwrap_or_else(|| {
+                let recent = self.guests.iter().find_map(|guests| guests.recent_recovery(now));
+                let recovery = recent.unwrap_or_else(|| {
                     self.observing.ask(move |it| {
                         it.judge.as_ref().map_or(Recovery::Settled, |judge| judge.recovery(now))
                     })
@@ -150,14 +147,19 @@ impl World {
                 for control in controls {
                     self.apply(control);
                 }
-                self.look_at_programs(recovery);
+                self.for_all_guests(|guests, world| guests.settle(world, recovery));
             }
-            Control::LookAtStack => self.look_at_stack(),
+            Control::LookAtStack => {
+                if self.any_guests(|guests, world| guests.look_at_stack(world)) {
+                    self.director.begin_chaos(now, &self.names).into_iter().for_each(|it| self.apply(it));
+                }
+            }
             Control::End => self.ended = true,
         }
     }
 
-    pub(super) fn say(&mut self, event: WorldEvent) {
+    /// Reports an event from outside the nodes to all observers.
+    pub fn say(&mut self, event: WorldEvent) {
         match event {
             WorldEvent::NodeStarted { node: MIRROR } => self.signal(Signal::Started),
             WorldEvent::NodeStopped { node: MIRROR, how, .. } => self.signal(Signal::Stopped(how)),
@@ -177,7 +179,8 @@ impl World {
         self.observing.world(self.now, event);
     }
 
-    pub(super) fn begin_process(&mut self, index: NodeIndex) {
+    /// Starts a node's process, unless it has one or is held back.
+    pub fn begin_process(&mut self, index: NodeIndex) {
         if self.pod_holds(self.slots[index].id) {
             return;
         }
@@ -201,14 +204,14 @@ impl World {
         }
         // In a start under load, the first requests of the model's clients wait for the new cluster.
         slot.is_port_closed = node.role() == NodeRole::Broker && slot.incarnation > 1;
-        if node.role() == NodeRole::Broker && !self.runs_kafka(index) {
+        if node.role() == NodeRole::Broker && !self.guests.is_server(index) {
             self.network.closed_to_programs.insert(node);
         }
-        match self.slots[index].is_port_closed || self.runs_kafka(index) {
+        match self.slots[index].is_port_closed || self.guests.is_server(index) {
             true => self.network.process_started_with_closed_port(node),
             false => self.network.process_started(now, node),
         }
-        if !self.runs_program(index) && !self.runs_kafka(index) {
+        if !self.runs_program(index) && !self.guests.is_server(index) {
             self.instant.starts.push(index);
         }
         self.instant.ready.push(index);
@@ -217,6 +220,17 @@ impl World {
     }
 
     pub(super) fn end_process(&mut self, index: NodeIndex, how: Stop, lost_disk: bool) {
+        self.end_process_for(None, index, how, lost_disk);
+    }
+
+    /// `caller` are the guests that have the world at this moment.
+    pub(super) fn end_process_for(
+        &mut self,
+        caller: Option<&mut dyn Guests>,
+        index: NodeIndex,
+        how: Stop,
+        lost_disk: bool,
+    ) {
         let now = self.now;
         let slot = &mut self.slots[index];
         let node = slot.id;
@@ -242,7 +256,6 @@ impl World {
             slot.disks.each().for_each(|disk| disk.power_lost(now));
             self.network.power_lost(now, node);
         }
-        self.program_ended(index, how);
         if lost_disk {
             self.slots[index].disks.each().for_each(|disk| disk.replaced(now));
             self.slots[index].disks.note_usage(now);
@@ -250,7 +263,10 @@ impl World {
             self.director.replaced_disks(node);
         }
         self.say(WorldEvent::NodeStopped { node, how, lost_disk });
-        self.kafka_ended(index, how, lost_disk);
+        self.for_all_guests(|guests, world| guests.process_ended(world, index, how, lost_disk));
+        if let Some(guests) = caller {
+            guests.process_ended(self, index, how, lost_disk);
+        }
         let damaged = self.slots[index].disks.damage_closed_files();
         self.say_damaged(node, damaged);
         if self.combined.other_role(node).is_some() {

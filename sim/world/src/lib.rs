@@ -19,17 +19,11 @@
 //! - `controls`: what the director does to processes, disks, clocks and links.
 //! - `combined`: a broker and a controller in one process.
 //! - `credentials`: the certificates and passwords on the machines.
-//! - `inputs`: the samples and templates that clients send.
 //! - `observers`: readers, counters and checks, on this thread or another.
 //! - `pair`: the world of a second cluster, and the mirror between the two.
 //! - `pods`: Kubernetes around the servers.
-//! - `programs`: the user's own programs.
-//! - `kafka`: Apache Kafka's own servers.
-//! - `visit`: stops the world, for a look into the machine of a program or a server.
-//! - `contacts`: the names and services that a program has used.
-//! - `hang`: a moment at which a program hangs.
-//! - `stall`: a stall of one of its threads.
-//! - `unready`: a program that never gets ready.
+//! - `guests`: the nodes that are real processes.
+//! - `interruption`: ctrl-c while one of them computes.
 //! - `tally`: the counters.
 
 pub mod clock;
@@ -41,48 +35,15 @@ pub mod engine;
 mod agenda;
 mod batch;
 mod reseeding;
-#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod branching;
 mod controls;
 mod combined;
 mod credentials;
-#[cfg_attr(not(feature = "wire"), path = "no_inputs.rs")]
-#[cfg_attr(feature = "wire", path = "../../guests/src/inputs.rs")]
-pub mod inputs;
 mod observers;
 mod pair;
 pub mod pods;
-#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-#[path = "../../guests/src/programs/mod.rs"]
-mod programs;
-#[cfg(not(all(
-    feature = "wire",
-    target_os = "linux",
-    any(target_arch = "x86_64", target_arch = "aarch64")
-)))]
-#[path = "no_programs.rs"]
-mod programs;
-#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-#[path = "../../guests/src/kafka/mod.rs"]
-mod kafka;
-#[cfg(not(all(
-    feature = "wire",
-    target_os = "linux",
-    any(target_arch = "x86_64", target_arch = "aarch64")
-)))]
-#[path = "no_kafka.rs"]
-mod kafka;
-#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-#[path = "../../guests/src/visit.rs"]
-pub mod visit;
-#[path = "../../guests/src/contacts.rs"]
-pub mod contacts;
-#[path = "../../guests/src/hang.rs"]
-pub mod hang;
-#[path = "../../guests/src/stall.rs"]
-pub mod stall;
-#[path = "../../guests/src/unready.rs"]
-pub mod unready;
+mod guests;
+mod interruption;
 mod slot;
 mod tally;
 
@@ -101,15 +62,15 @@ use trial_model::{
 use self::{
     agenda::Agenda,
     batch::Batch,
+    guests::GuestList,
     pair::{Gate, Partner, Signal},
-    slot::{Slot, SteppedNode},
+    slot::SteppedNode,
 };
 pub use self::{
     credentials::NodeSecurity,
-    kafka::{missing_lines, prepare_kafka},
+    guests::Guests,
     observers::{Observers, Observing},
-    programs::prepare_programs,
-    slot::Life,
+    slot::{Life, Slot},
     tally::Tally,
 };
 
@@ -139,18 +100,23 @@ use crate::{
 pub type NodeIndex = usize;
 
 /// Simulated time has whole microseconds.
-const TICK: std::time::Duration = std::time::Duration::from_micros(1);
+pub const TICK: std::time::Duration = std::time::Duration::from_micros(1);
 
 /// The simulated world.
 pub struct World {
     now: Instant,
-    slots: Vec<Slot>,
-    network: Network,
-    director: Director,
-    combined: crate::scenario::combined::Combined,
+    /// What belongs to each node, in the order of their ids.
+    pub slots: Vec<Slot>,
+    /// The network between the nodes.
+    pub network: Network,
+    /// The phases, the faults and the commands for clients.
+    pub director: Director,
+    /// The nodes that are a broker and a controller in one process.
+    pub combined: crate::scenario::combined::Combined,
     role_changes: combined::RoleChanges,
-    inspector: Option<Inspector>,
-    names: RunNames,
+    pub(crate) inspector: Option<Inspector>,
+    /// The names of nodes and topics.
+    pub names: RunNames,
     /// A copy of `names` for the inspector and for the result of the run. The world keeps it up to date.
     shared_names: SharedNames,
     seeds: reseeding::Reseeds,
@@ -162,10 +128,10 @@ pub struct World {
     agenda: Agenda,
     instant: ThisInstant,
     /// Steps that observers have not seen yet.
-    batch: Batch,
+    pub(crate) batch: Batch,
     /// The events of these steps that create topics.
     named: Vec<Event>,
-    observing: Observing,
+    pub(crate) observing: Observing,
     steps: u64,
     scratch: Scratch,
     ended: bool,
@@ -175,21 +141,15 @@ pub struct World {
     gate: Option<Box<Gate>>,
     /// The world of the second cluster, in that of the first.
     partner: Option<Box<Partner>>,
-    /// The user's own programs, if there are any.
-    programs: Option<Box<programs::Programs>>,
-    /// Apache Kafka's servers, if they run in place of the model's.
-    kafka: Option<Box<kafka::Cluster>>,
+    guests: GuestList,
     /// The pods and the stated data of the servers, if they have any.
     pods: Option<Box<pods::Kubernetes>>,
-    of_programs: ProgramOutcome,
+    /// Sentences for the report.
+    notes: Vec<String>,
     /// The settings of the world itself that have acted, each time by itself.
     acted: Vec<crate::acted::ActedSetting>,
     /// Recognises the acts of the nodes' settings, if the run asks for them.
     pub(crate) setting_watch: Option<Box<crate::acted::SettingWatch>>,
-    #[cfg(feature = "wire")]
-    inputs: std::sync::Arc<inputs::Inputs>,
-    #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-    visitor: Option<visit::Visitor>,
 }
 
 /// What has happened in the current instant so far.
@@ -272,20 +232,11 @@ impl World {
             open: false,
             gate: None,
             partner: None,
-            programs: None,
-            kafka: None,
+            guests: GuestList::default(),
             pods: None,
-            of_programs: ProgramOutcome::default(),
+            notes: Vec::new(),
             acted: Vec::new(),
             setting_watch: None,
-            #[cfg(feature = "wire")]
-            inputs: Default::default(),
-            #[cfg(all(
-                feature = "wire",
-                target_os = "linux",
-                any(target_arch = "x86_64", target_arch = "aarch64")
-            ))]
-            visitor: None,
         }
     }
 
@@ -314,7 +265,7 @@ impl World {
     }
 
     /// When something is due next. `None` if the run is over.
-    fn next_due(&mut self) -> Option<Instant> {
+    pub fn next_due(&mut self) -> Option<Instant> {
         self.next_due_with(self.director.due())
     }
 
@@ -326,13 +277,8 @@ impl World {
     }
 
     fn begin_instant(&mut self) -> Option<Instant> {
-        #[cfg(all(
-            feature = "wire",
-            target_os = "linux",
-            any(target_arch = "x86_64", target_arch = "aarch64")
-        ))]
-        if self.visitor.is_some() {
-            self.visit_between_instants();
+        if !self.guests.is_empty() {
+            self.for_all_guests(|guests, world| guests.between_instants(world));
         }
         let directed_at = self.director.due();
         let at = self.next_due_with(directed_at)?;
@@ -368,11 +314,8 @@ impl World {
             self.tell_clients();
         }
         self.wake_sleepers();
-        if self.kafka.is_some() {
-            self.step_kafka();
-        }
-        if self.programs.is_some() {
-            self.step_programs();
+        if !self.guests.is_empty() {
+            self.for_all_guests(|guests, world| guests.step(world));
         }
         if self.instant.ready.len() > 1 {
             self.instant.ready.sort_unstable();
@@ -562,8 +505,9 @@ impl World {
         }
     }
 
+    /// Lets a node step at `due`, or in the next instant if that has passed.
     #[inline]
-    fn look_at(&mut self, index: NodeIndex, due: Instant) {
+    pub fn look_at(&mut self, index: NodeIndex, due: Instant) {
         let due = due.max(self.now + TICK);
         if self.agenda.of(index).is_none_or(|scheduled| due < scheduled) {
             self.agenda.set(index, due);
@@ -612,7 +556,8 @@ impl World {
         }
     }
 
-    fn index_of(&self, node: NodeId) -> NodeIndex {
+    /// The index of a node. Panics if the world has no such node.
+    pub fn index_of(&self, node: NodeId) -> NodeIndex {
         index_of(&self.slots, node)
     }
 
@@ -622,7 +567,7 @@ impl World {
             return;
         }
         let first = self.batch.close_instant(self.now);
-        if self.combined.0 > 0 && self.kafka.is_some() {
+        if self.combined.0 > 0 && self.guests.has_servers() {
             self.batch.put_controllers_first(first);
         }
         for step in self.batch.since(first) {
@@ -675,25 +620,6 @@ impl World {
         }
     }
 
-    /// Asks for the trail of the input with this id. It changes nothing of the run.
-    pub fn follow_input(&mut self, id: String) {
-        self.of_programs.arrivals.followed = Some(id);
-    }
-
-    /// Ends the run, because a program cannot go on. `why` is a sentence with advice.
-    fn give_up_programs(&mut self, node: Option<NodeId>, why: String) {
-        // An interruption kills a process that computes. That is no trouble of the program.
-        let (phase, phase_ends) = self.director.phase();
-        if self
-            .progress
-            .as_mut()
-            .is_none_or(|progress| progress(Progress { at: self.now, phase, phase_ends }))
-        {
-            self.of_programs.trouble.get_or_insert((node, why));
-        }
-        self.ended = true;
-    }
-
     /// Ends all processes, for an engine whose nodes are tasks.
     pub fn end_all_processes(&mut self) {
         self.slots.iter_mut().for_each(Slot::stop);
@@ -701,11 +627,8 @@ impl World {
 
     /// Ends the run and returns its result.
     ///
-    /// If `orderly` is false, a node has panicked. Then the checks that need a complete run are skipped.
+    /// If `orderly` is false, a node has panicked. Then the run is not complete.
     pub fn finish(mut self, orderly: bool) -> Outcome {
-        self.finish_programs();
-        self.finish_inputs();
-        self.finish_kafka();
         self.finish_pods();
         self.close_instant();
         self.show_batch();
@@ -713,12 +636,6 @@ impl World {
         let complete = orderly && self.director.is_complete();
         if let (Some(judge), Some(inspector)) = (&mut judge, self.inspector.take()) {
             judge.take_gaps(inspector.into_gaps());
-        }
-        if let Some(judge) = &mut judge
-            && complete
-        {
-            judge.take_served(self.of_programs.requests.clone());
-            judge.finish(self.now);
         }
         let digest = digest::join(self.slots.iter().map(|slot| (slot.id.0, &slot.chain)));
         let chains = self.slots.iter().map(|slot| (slot.id, slot.chain.value())).collect();
@@ -744,7 +661,7 @@ impl World {
             setup_done,
             settled,
             observed,
-            programs: self.of_programs,
+
             setting_watch: self.setting_watch,
             acted: self.acted,
             full_links: self.network.full_links(),
@@ -784,8 +701,6 @@ pub struct Outcome {
     pub settled: Option<Instant>,
     /// Processor time of the observers, if they had a thread of their own.
     pub observed: std::time::Duration,
-    /// What has become of the user's programs.
-    pub programs: ProgramOutcome,
     /// The settings of the world itself that have acted, each time by itself.
     pub acted: Vec<crate::acted::ActedSetting>,
     /// The acts of the nodes' settings.
@@ -796,80 +711,9 @@ pub struct Outcome {
     pub saturations: Vec<network::Saturation>,
 }
 
-/// What the world knows of the user's programs, and of Apache Kafka's servers, at the end of a run.
-#[derive(Debug, Default)]
-pub struct ProgramOutcome {
-    /// Why the run could not go on, and the node whose program was the cause.
-    pub trouble: Option<(Option<NodeId>, String)>,
-    /// When the stack was ready, if the scenario waits for it. The scenario's times count from then.
-    pub ready: Option<Instant>,
-    /// When each program was ready, in words.
-    pub readiness: Vec<String>,
-    /// The program that has kept the stack from getting ready.
-    pub unready: Option<unready::UnreadyProgram>,
-    /// A gap for each line that Apache Kafka does not print.
-    pub missing_lines: Vec<crate::check::Gap>,
-    /// The servers that have ended themselves with an error, when, and with which.
-    pub fatal: Vec<(Instant, NodeId, String)>,
-    /// Whether the programs were still at work when their time to come to rest was over.
-    pub never_rested: bool,
-    /// Whether no program has opened a connection to a broker.
-    pub never_connected: bool,
-    /// The errors that Kafka could have given to the requests of each instance.
-    pub possible_errors:
-        std::collections::BTreeSet<(NodeId, trial_model::protocol::ApiKey, trial_model::protocol::ErrorCode)>,
-    /// Why the run has not tested them, if they have accepted no request of an HTTP client.
-    pub without_load: Option<String>,
-    /// Why `services_recover` is not judged. The report moves it to the run's outcomes.
-    pub(crate) recovery_not_judged: Option<crate::check::NotJudged>,
-    /// How the requests of each HTTP client were served.
-    pub requests: Vec<crate::judge::served::RequestTotals>,
-    /// The services that have not recovered. The report moves them to the run's violations.
-    pub(crate) unrecovered: Vec<crate::judge::Violation>,
-    /// Whether neither `verify` nor an assertion has judged their results.
-    pub is_unchecked: bool,
-    /// What their Kafka clients did wrong, the earliest first.
-    pub findings: Vec<crate::judge::client::ClientFinding>,
-    /// The configs that their requests show.
-    pub settings: crate::judge::client::ClientSettings,
-    /// When `verify` started beside a running program, and for how long the programs had been idle.
-    pub verified: Option<(Instant, std::time::Duration)>,
-    /// What else the reader of the report should know, a sentence each.
-    pub notes: Vec<String>,
-    /// The files that they have read. Relative paths count from the scenario's folder.
-    pub files_read: std::collections::BTreeSet<std::path::PathBuf>,
-    /// The names and services that each instance has used.
-    pub contacts: std::collections::BTreeMap<String, contacts::Contacts>,
-    /// Why the files that they have written could not be kept.
-    pub unkept: Option<String>,
-    /// Their processes, if a check has failed.
-    pub processes: Vec<crate::judge::failure::ProcessRecord>,
-    /// A sentence for each program that has not shut down cleanly after SIGTERM.
-    pub unclean_shutdowns: Vec<String>,
-    /// For each program that hangs or is silent, the moment.
-    pub hangs: Vec<hang::Hang>,
-    /// The stalls of their threads.
-    pub stalls: Vec<stall::Stall>,
-    /// How each uses threads, and since when. A later entry adds to the earlier ones.
-    pub threads: Vec<(NodeId, stall::ThreadUsage, Instant)>,
-    /// The result of `verify.arrives`.
-    pub arrivals: crate::judge::journal::ArrivalOutcome,
-    /// Their processor time.
-    pub cpu: std::time::Duration,
-}
-
-impl ProgramOutcome {
-    /// Why the checks of replication and metadata are off. Such a run is inconclusive.
-    pub fn why_unjudged(&self) -> Option<String> {
-        self.missing_lines
-            .iter()
-            .find(|it| it.need == crate::check::Need::ClusterLines)
-            .map(|it| it.warning())
-    }
-}
-
+/// The index of a node among the slots of a world. Panics if it is not among them.
 #[inline]
-fn index_of(slots: &[Slot], node: NodeId) -> NodeIndex {
+pub fn index_of(slots: &[Slot], node: NodeId) -> NodeIndex {
     slots.binary_search_by_key(&node, |slot| slot.id).expect("messages go to nodes of the world")
 }
 

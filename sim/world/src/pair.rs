@@ -17,7 +17,7 @@ use trial_model::{
     time::{Instant, earliest},
 };
 
-use super::{Life, Outcome, TICK, World, director::workload::MIRROR, engine::direct::Nodes};
+use super::{Life, TICK, World, director::workload::MIRROR, engine::direct::Nodes};
 use crate::trace::world_event::Stop;
 
 /// How long the mirror must have had nothing to copy. The checks allow a consumer to lag for almost as long.
@@ -76,9 +76,9 @@ impl World {
         self.partner = Some(Box::new(Partner { world: other, nodes, mirror: Stage::Waiting, retires, busy }));
     }
 
-    /// Ends the run of the second cluster, and returns its result.
-    pub fn finish_partner(&mut self, orderly: bool) -> Option<Outcome> {
-        Some(self.partner.take()?.world.finish(orderly))
+    /// Takes back the world of the second cluster, when the run is over.
+    pub fn take_partner(&mut self) -> Option<World> {
+        Some(self.partner.take()?.world)
     }
 
     /// [`World::next_instant`] with a second world, which first runs up to that instant, or to its end.

@@ -46,15 +46,7 @@ impl World {
             let seed = self.seeds.past.iter().fold(seed, |seed, it| seed ^ it.1);
             self.reseed(at, seed);
             self.director.workload.reseed(seed);
-            #[cfg(all(
-                feature = "wire",
-                target_os = "linux",
-                any(target_arch = "x86_64", target_arch = "aarch64")
-            ))]
-            {
-                self.programs.iter_mut().for_each(|it| it.reseed(seed));
-                self.kafka.iter_mut().for_each(|it| it.reseed(seed));
-            }
+            self.all_guests().for_each(|guests| guests.reseed(seed));
         }
     }
 

@@ -57,7 +57,7 @@ impl<'a> Stages<'a> {
             began: SystemTime::now(),
         };
         for scenario in &plan.campaign.scenarios {
-            trial_sim::world::prepare_programs(scenario, &mut |step| note(&format!("{step}\n")));
+            trial_sim::simulate::prepare_programs(scenario, &mut |step| note(&format!("{step}\n")));
         }
         let past = regressions::run(&executor, past, &plan.all_kept());
         let interesting = plan.corpus_dir.as_ref().map(|_| InterestingRuns::default());

@@ -14,7 +14,7 @@ use std::{
 
 use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
-use trial_sim::{Options, Scenario, check::Violation, simulate, world::stall::Stall};
+use trial_sim::{Options, Scenario, check::Violation, guests::stall::Stall, simulate};
 
 use trial_library::report::waits;
 

@@ -8,7 +8,7 @@ use std::{
 
 use trial_library::report::hangs::{self, SHOWN, STACKS};
 use trial_model::units::NodeId;
-use trial_sim::{secrets::Secrets, simulate::Preparation, world::hang::Hang};
+use trial_sim::{guests::hang::Hang, secrets::Secrets, simulate::Preparation};
 
 use crate::{report::Summary, scenario::Scenario};
 
@@ -49,7 +49,7 @@ impl HangStacks {
     pub fn preparation(&self) -> Preparation {
         let all = self.clone();
         Box::new(move |world| {
-            world.on_hang(|node| all.sink(node));
+            trial_sim::guests::on_hang(world, |node| all.sink(node));
             all.1.preparation()(world);
         })
     }
@@ -66,7 +66,7 @@ impl HangStacks {
     }
 
     fn replay(&self, hang: &Hang, scenario: &Scenario, summary: &Summary) {
-        use trial_sim::world::visit::{AfterVisit, Point, Visit};
+        use trial_sim::guests::visit::{AfterVisit, Point, Visit};
         let (&Hang { node, at, .. }, sink) = (hang, self.sink(hang.node));
         let visitor = move |visit: &mut Visit<'_>| match visit.point {
             Point::BeforeInstant(next) if next.0 > at => {
@@ -82,7 +82,8 @@ impl HangStacks {
             progress: Some(Box::new(|_| !super::interrupt::interrupted())),
             ..Default::default()
         };
-        let prepare: Preparation = Box::new(move |world| world.visit(node, Box::new(visitor)));
+        let prepare: Preparation =
+            Box::new(move |world| trial_sim::guests::visit::visit(world, node, Box::new(visitor)));
         trial_sim::simulate::simulate_prepared(scenario, summary.seed.0, options, prepare);
     }
 }

@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 use trial_sim::{
     scenario::file::{Action, Kafka},
-    world::prepare_kafka,
+    simulate::prepare_kafka,
 };
 
 use super::{Exit, Output, run_options::HEADING};
@@ -51,7 +51,7 @@ pub fn prepare(scenario: &Scenario, output: &mut Output) -> Result<Option<String
         .map(|_| prepare_kafka(scenario, &mut |step| output.note(&format!("{step}\n"))));
     if let Some(Ok(_)) = prepared {
         let missing =
-            trial_sim::world::missing_lines(scenario).map_err(|why| output.fail(Exit::Usage, &why))?;
+            trial_sim::guests::missing_lines(scenario).map_err(|why| output.fail(Exit::Usage, &why))?;
         missing.iter().for_each(|gap| output.note(&format!("warning: {}\n", gap.warning())));
     }
     prepared.transpose().map_err(|why| output.fail(Exit::Usage, &why))

@@ -2,7 +2,7 @@
 
 use trial_model::printable::printable;
 use trial_services::input::InputError;
-use trial_sim::world::{clock::EPOCH, inputs::Inputs};
+use trial_sim::{guests::Inputs, world::clock::EPOCH};
 
 use crate::scenario::{self, Change, Scenario, Source, diagnostic::Problem};
 

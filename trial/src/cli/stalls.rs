@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use trial_sim::{
     Options, Scenario,
+    guests::stall::Stall,
     secrets::Secrets,
     simulate::{Preparation, simulate_prepared},
-    world::stall::Stall,
 };
 
 use crate::scenario::file::Action;
@@ -27,7 +27,7 @@ impl StallStacks {
             };
             all.lock().unwrap_or_else(PoisonError::into_inner).push(lines);
         });
-        Box::new(move |world| world.on_stall(&sink))
+        Box::new(move |world| trial_sim::guests::on_stall(world, &sink))
     }
 
     /// No program runs here.

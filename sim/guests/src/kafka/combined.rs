@@ -16,7 +16,7 @@ use trial_model::{
 };
 use trial_programs::Sockets;
 
-use super::{Surroundings, connections::Connections, inspection::Inspection};
+use super::{Cluster, Surroundings, connections::Connections, inspection::Inspection};
 use crate::{
     scenario::{combined::Combined, file::Topology},
     simulate::controller_config,
@@ -91,39 +91,38 @@ pub fn with_real_clients(fault: &LinkFault, combined: Combined) -> LinkFault {
     fault
 }
 
-impl World {
-    /// The slot that stands for a node's process.
-    pub(super) fn main_slot(&self, index: NodeIndex) -> NodeIndex {
-        self.index_of(self.combined.process_of(self.slots[index].id))
-    }
+/// The slot that stands for a node's process.
+pub(super) fn main_slot(world: &World, index: NodeIndex) -> NodeIndex {
+    world.index_of(world.combined.process_of(world.slots[index].id))
+}
 
-    /// Records and carries out a step of a combined server. The slot `index` has taken the input.
-    pub(super) fn perform_roles(
-        &mut self,
-        index: NodeIndex,
-        kind: InputKind,
-        mut roles: [(NodeIndex, &mut Effects); 2],
-    ) {
-        roles.sort_by_key(|it| it.0 != index);
-        let [(_, own), (other, effects)] = roles;
-        self.record_step(index, kind, own, None);
-        self.perform(index, own);
-        if !effects.events.is_empty() || !effects.mail.is_empty() {
-            self.note_input(other, &Input::Deadline);
-            self.record_step(other, InputKind::Deadline, effects, None);
-            self.perform(other, effects);
-        }
+/// Records and carries out a step of a combined server. The slot `index` has taken the input.
+pub(super) fn perform_roles(
+    world: &mut World,
+    cluster: &mut Cluster,
+    index: NodeIndex,
+    kind: InputKind,
+    mut roles: [(NodeIndex, &mut Effects); 2],
+) {
+    roles.sort_by_key(|it| it.0 != index);
+    let [(_, own), (other, effects)] = roles;
+    world.guest_stepped(index, kind, own);
+    world.perform_for(cluster, index, own);
+    if !effects.events.is_empty() || !effects.mail.is_empty() {
+        world.note_input(other, &Input::Deadline);
+        world.guest_stepped(other, InputKind::Deadline, effects);
+        world.perform_for(cluster, other, effects);
     }
+}
 
-    /// Reports damage to a server's disk for each role whose files it hits.
-    pub(super) fn say_of_roles(&mut self, event: WorldEvent) {
-        let WorldEvent::DiskDamaged { node, hit, done } = event else { return self.say(event) };
-        let broker = self.combined.process_of(node);
-        let controller = self.combined.other_role(broker).unwrap_or(node);
-        let owner =
-            hit.map(|it| if it.0.dir == Dir::Log(TopicPartition::METADATA) { controller } else { broker });
-        for node in self.combined.roles(node).filter(|role| owner.is_none_or(|it| it == *role)) {
-            self.say(WorldEvent::DiskDamaged { node, hit, done });
-        }
+/// Reports damage to a server's disk for each role whose files it hits.
+pub(super) fn say_of_roles(world: &mut World, event: WorldEvent) {
+    let WorldEvent::DiskDamaged { node, hit, done } = event else { return world.say(event) };
+    let broker = world.combined.process_of(node);
+    let controller = world.combined.other_role(broker).unwrap_or(node);
+    let owner =
+        hit.map(|it| if it.0.dir == Dir::Log(TopicPartition::METADATA) { controller } else { broker });
+    for node in world.combined.roles(node).filter(|role| owner.is_none_or(|it| it == *role)) {
+        world.say(WorldEvent::DiskDamaged { node, hit, done });
     }
 }

@@ -32,9 +32,9 @@ use super::{
     login::{Login, with_real_credentials},
     tls::{Decrypted, HELLO, TlsSockets},
 };
-use crate::world::{
-    network::{Arrival, MessageSide, Segment, StreamEnd, client_of},
-    programs::{address_of, ending_of, server_at},
+use crate::{
+    guests::programs::{address_of, ending_of, server_at},
+    world::network::{Arrival, MessageSide, Segment, StreamEnd, client_of},
 };
 
 type Key = (NodeId, StreamEnd);

@@ -17,6 +17,7 @@ use trial_programs::{DiskFault as RealFault, Machine};
 
 use super::server::Plan;
 use crate::{
+    guests::programs::machine_fault,
     scenario::damage::{Damage, DamagedFile},
     trace::world_event::WorldEvent,
     world::{
@@ -25,7 +26,6 @@ use crate::{
             Damageable, DamagedLogs, DiskFault, FileDamage, OpKind, RotIn, damage_now, remove_unreadable,
         },
         network::FaultId,
-        programs::machine_fault,
     },
 };
 

@@ -10,7 +10,9 @@ use trial_model::{
     units::{NodeId, NodeRole, Offset},
 };
 
+use super::Cluster;
 use crate::{
+    guests::judging::inspector_of,
     judge::{
         inspector::BETWEEN_LOOKS,
         outside::{Exchange, Outside, ShownLog},
@@ -62,14 +64,20 @@ impl Inspection {
     }
 }
 
-impl World {
+impl Cluster {
     /// Runs the checks of a server's step, before its effects are carried out.
-    pub(super) fn inspect_server(&mut self, index: NodeIndex, now: Now, effects: &Effects) -> Option<()> {
-        let (cluster, slot) = (self.kafka.as_deref_mut()?, &self.slots[index]);
-        let exchanges = cluster.shared.witness.take_exchanges();
-        let (inspector, shown) = (self.inspector.as_mut()?, cluster.shared.witness.shown(slot.id)?);
-        let own = cluster.servers[cluster.server_of[index]].inspection(slot.id);
-        let works = shown.serves && slot.slow.is_zero() && own.are_disks_sound && !own.has_slow_disks;
+    pub(super) fn inspect_server(
+        &mut self,
+        world: &mut World,
+        index: NodeIndex,
+        now: Now,
+        effects: &Effects,
+    ) -> Option<()> {
+        let (at, node, is_slow) = (world.now(), world.slots[index].id, !world.slots[index].slow.is_zero());
+        let exchanges = self.shared.witness.take_exchanges();
+        let (inspector, shown) = (inspector_of(world)?, self.shared.witness.shown(node)?);
+        let own = self.servers[self.server_of[index]].inspection(node);
+        let works = shown.serves && !is_slow && own.are_disks_sound && !own.has_slow_disks;
         let rest = if works { own.look(now.monotonic, shown.applied) } else { None };
         if !shown.serves {
             own.applied = [Offset::ZERO; 3];
@@ -98,7 +106,7 @@ impl World {
             || shown.logs.values().all(|it| it.high_watermark == it.end && it.end > shown.last_change);
         let (image, config) = (shown.image, &own.controller);
         let outside = Outside {
-            node: slot.id,
+            node,
             now,
             events: &effects.events,
             exchanges: exchanges.collect(),
@@ -113,7 +121,7 @@ impl World {
             logs: logs.collect(),
             groups: shown.groups.clone(),
         };
-        inspector.observe(self.now, index, &effects.mail, &outside);
+        inspector.observe(at, index, &effects.mail, &outside);
         Some(())
     }
 }

@@ -1,5 +1,4 @@
-//! Apache Kafka's own servers as the brokers and controllers of the world. The world gives them their steps itself, as it
-//! does for programs.
+//! Apache Kafka's own servers as the brokers and controllers of the world.
 //!
 //! - `setup`: which Kafka each node runs, and with which settings.
 //! - `warm_up`: a short run that makes later starts cheaper.
@@ -40,12 +39,21 @@ use trial_model::{
 };
 use trial_programs::{Machine, Stage, StageMachines};
 
-use self::server::Server;
+use self::{
+    combined::{main_slot, perform_roles, say_of_roles},
+    server::Server,
+};
 pub use self::{missing_lines::missing_lines, warm_up::prepare_kafka};
-use super::{NodeIndex, World, director::Control, network::Network, visit::ClockShift};
+use super::{
+    ProgramOutcome, WarmUpWorld,
+    programs::Programs,
+    visit::{ClockShift, Visited, Visitor},
+};
 use crate::{
+    check::Gap,
     scenario::Scenario,
     trace::{InputKind, digest::Chain, world_event::Stop},
+    world::{Guests, NodeIndex, World, director::Control, network::Network},
 };
 
 pub(super) struct Cluster {
@@ -54,6 +62,11 @@ pub(super) struct Cluster {
     /// The server of each of the world's first slots. A combined server has two slots.
     server_of: Vec<usize>,
     shared: Shared,
+    visitor: Option<Visitor>,
+    /// A gap for each line that this Kafka does not print.
+    missing_lines: Vec<Gap>,
+    /// The servers that have ended themselves with an error, when, and with which.
+    fatal: Vec<(Instant, NodeId, String)>,
 }
 
 /// What all servers have together.
@@ -82,115 +95,48 @@ struct Surroundings<'a> {
     chain: &'a mut Chain,
 }
 
-impl Cluster {
-    pub(super) fn stage_machines(&mut self) -> StageMachines<'_> {
-        let machines = self.servers.iter_mut().map(|it| &mut it.machine).collect();
-        StageMachines { stage: &mut self.shared.stage, machines }
-    }
-
-    pub(super) fn reseed(&mut self, seed: u64) {
-        self.servers.iter_mut().for_each(|it| it.reseed(seed));
-    }
-
-    pub(super) fn machine_of(&mut self, index: NodeIndex) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
-        let server = &mut self.servers[*self.server_of.get(index)?];
-        let shift = server.clock_shift();
-        Some((&mut server.machine, &mut self.shared.stage, shift))
+/// Makes Kafka's servers the processes of the brokers and controllers. Must be called before the first instant, and after
+/// the programs are added. Their logs are written to `keep`.
+pub fn add_kafka(world: &mut World, scenario: &Scenario, seed: u64, keep: Option<&Path>, build: WarmUpWorld) {
+    match prepare_kafka(scenario, build, &mut |_| ())
+        .and_then(|_| setup::cluster(scenario, seed, keep, false))
+    {
+        Ok(mut cluster) => {
+            cluster.shared.stage.keeps_waiting = world.share_progress();
+            cluster.missing_lines = missing_lines(scenario).unwrap_or_default();
+            cluster.enter(world);
+        }
+        Err(why) => world.give_up_programs(None, why),
     }
 }
 
-impl World {
-    /// Makes Kafka's servers the processes of the brokers and controllers. Must be called before the first instant. Their
-    /// logs are written to `keep`.
-    pub fn add_kafka(&mut self, scenario: &Scenario, seed: u64, keep: Option<&Path>) {
-        match prepare_kafka(scenario, &mut |_| ()).and_then(|_| setup::cluster(scenario, seed, keep, false)) {
-            Ok(mut cluster) => {
-                self.let_interrupt(&mut cluster.shared.stage);
-                self.of_programs.missing_lines = missing_lines(scenario).unwrap_or_default();
-                self.run_on(cluster);
-            }
-            Err(why) => self.give_up_programs(None, why),
-        }
+impl Guests for Cluster {
+    fn between_instants(&mut self, world: &mut World) {
+        self.visit_between_instants(world);
     }
 
-    fn run_on(&mut self, cluster: Cluster) {
-        self.tell_programs_of_kafka(&cluster.shared.witness.book);
-        self.kafka = Some(Box::new(cluster));
-    }
-
-    pub(super) fn runs_kafka(&self, index: NodeIndex) -> bool {
-        self.kafka.as_ref().is_some_and(|cluster| index < cluster.server_of.len())
-    }
-
-    fn with_server<T>(
-        &mut self,
-        index: NodeIndex,
-        work: impl FnOnce(&mut Server, &mut Surroundings<'_>) -> T,
-    ) -> Option<T> {
-        let Cluster { servers, server_of, shared } = self.kafka.as_deref_mut()?;
-        let (now, network, chain) = (self.now, &mut self.network, &mut self.slots[index].chain);
-        Some(work(&mut servers[*server_of.get(index)?], &mut Surroundings { now, shared, network, chain }))
-    }
-
-    /// Takes the servers from the nodes that are ready, and lets them step.
-    pub(super) fn step_kafka(&mut self) {
+    fn step(&mut self, world: &mut World) {
+        let now = world.now();
         // A machine's kernel takes what arrives, even while its server is paused.
-        for arrival in self.network.take_arrivals(|node| node.role() != NodeRole::Client) {
-            let index = self.index_of(arrival.to);
-            self.slots[index].chain.step(self.now, &arrival);
-            self.with_server(index, |server, around| server.arrive(arrival, around));
-            self.instant.ready.push(index);
+        for arrival in world.network.take_arrivals(|node| node.role() != NodeRole::Client) {
+            let index = world.index_of(arrival.to);
+            world.slots[index].chain.step(now, &arrival);
+            self.with_server(world, index, |server, around| server.arrive(arrival, around));
+            world.wake(index);
         }
-        let servers = self.kafka.as_ref().map_or(0, |cluster| cluster.server_of.len());
-        let mut ready: Vec<NodeIndex> = self.instant.ready.extract_if(.., |index| *index < servers).collect();
-        ready.sort_unstable();
-        ready.dedup();
-        for index in ready {
-            self.step_server(index);
+        for index in world.take_ready_servers() {
+            self.step_server(world, index);
             // The slot of the broker has the deadline of a combined server.
-            let main = self.main_slot(index);
+            let main = main_slot(world, index);
             if main != index {
-                self.step_server(main);
+                self.step_server(world, main);
             }
         }
     }
 
-    fn step_server(&mut self, index: NodeIndex) {
-        let (mut effects, main) = (Effects::new(), self.main_slot(index));
-        while !self.ended
-            && let Some(deadline) = self.with_server(index, |server, _| server.deadline())
-            && let Some((now, input)) = self.take_input(index, || deadline.filter(|_| main == index))
-        {
-            let (kind, node) = (InputKind::from(&input), self.slots[index].id);
-            self.visit_before_step(index, None);
-            self.note_input(index, &input);
-            self.track_credentials(index, &input);
-            let done =
-                self.with_server(index, |server, around| server.step(node, now, input, &mut effects, around));
-            self.inspect_server(main, now, &effects);
-            match self.with_server(index, |server, _| server.take_controller_effects()).flatten() {
-                Some((controller, mut own)) => {
-                    let second = self.index_of(controller);
-                    self.inspect_server(second, now, &own);
-                    self.perform_roles(index, kind, [(main, &mut effects), (second, &mut own)]);
-                }
-                None => {
-                    self.record_step(index, kind, &mut effects, None);
-                    self.perform(index, &mut effects);
-                }
-            }
-            match done {
-                Some(Err(server::Failure::CannotRun(why))) => self.give_up_programs(Some(node), why),
-                Some(Err(server::Failure::Fatal(why))) => self.of_programs.fatal.push((self.now, node, why)),
-                _ => {}
-            }
-        }
-    }
-
-    /// Does what a control wants of a real server's machine. Returns whether nothing else is to be done.
-    pub(super) fn apply_to_kafka(&mut self, control: &Control) -> bool {
+    fn apply(&mut self, world: &mut World, control: &Control) -> bool {
         if let Control::BeginLink(id, fault) = control {
-            self.network.begin(*id, combined::with_real_clients(fault, self.combined));
+            world.network.begin(*id, combined::with_real_clients(fault, world.combined));
             return true;
         }
         let (Control::Upgrade { node, .. }
@@ -202,36 +148,111 @@ impl World {
         else {
             return false;
         };
-        let done =
-            self.with_server(self.index_of(node), |server, around| server.apply(control, around.shared));
+        let index = world.index_of(node);
+        let done = self.with_server(world, index, |server, around| server.apply(control, around.shared));
         match done {
             None => return false,
-            Some(Ok(told)) => told.into_iter().for_each(|event| self.say_of_roles(event)),
-            Some(Err(why)) => self.give_up_programs(Some(node), why),
+            Some(Ok(told)) => told.into_iter().for_each(|event| say_of_roles(world, event)),
+            Some(Err(why)) => world.give_up_programs(Some(node), why),
         }
         !matches!(control, Control::Upgrade { .. })
     }
 
-    /// The process of a node has ended, or its machine has lost the power.
-    pub(super) fn kafka_ended(&mut self, index: NodeIndex, how: Stop, lost_disk: bool) {
-        if self.main_slot(index) != index {
+    fn process_ended(&mut self, world: &mut World, index: NodeIndex, how: Stop, lost_disk: bool) {
+        if main_slot(world, index) != index {
             return;
         }
-        let local = self.slots[index].clock.now(self.now).monotonic;
+        let local = world.slots[index].clock.now(world.now()).monotonic;
         let power = (how == Stop::PowerLoss).then_some(local);
-        match self.with_server(index, |server, around| server.end(power, lost_disk, around)) {
-            Some(Ok(told)) => told.into_iter().for_each(|event| self.say_of_roles(event)),
-            Some(Err(why)) => self.give_up_programs(None, why),
+        match self.with_server(world, index, |server, around| server.end(power, lost_disk, around)) {
+            Some(Ok(told)) => told.into_iter().for_each(|event| say_of_roles(world, event)),
+            Some(Err(why)) => world.give_up_programs(None, why),
             None => {}
         }
     }
 
+    fn reseed(&mut self, seed: u64) {
+        self.servers.iter_mut().for_each(|it| it.reseed(seed));
+    }
+}
+
+impl Visited for Cluster {
+    fn visitor(&mut self) -> &mut Option<Visitor> {
+        &mut self.visitor
+    }
+
+    fn machine_of(&mut self, _: &World, index: NodeIndex) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
+        let server = &mut self.servers[*self.server_of.get(index)?];
+        let shift = server.clock_shift();
+        Some((&mut server.machine, &mut self.shared.stage, shift))
+    }
+}
+
+impl Cluster {
+    pub(super) fn stage_machines(&mut self) -> StageMachines<'_> {
+        let machines = self.servers.iter_mut().map(|it| &mut it.machine).collect();
+        StageMachines { stage: &mut self.shared.stage, machines }
+    }
+
     /// Ends all servers.
-    pub(super) fn finish_kafka(&mut self) {
-        let Some(mut cluster) = self.kafka.take() else { return };
-        let Cluster { servers, shared, .. } = &mut *cluster;
+    pub(super) fn finish(&mut self, outcome: &mut ProgramOutcome) {
+        let Cluster { servers, shared, .. } = self;
         let unkept = servers.iter_mut().filter_map(|server| server.finish(shared).err()).last();
-        self.of_programs.unkept = self.of_programs.unkept.take().or(unkept);
-        self.of_programs.cpu += shared.stage.processor_time();
+        outcome.unkept = outcome.unkept.take().or(unkept);
+        outcome.cpu += shared.stage.processor_time();
+        outcome.missing_lines.append(&mut self.missing_lines);
+        outcome.fatal.append(&mut self.fatal);
+    }
+
+    fn enter(self, world: &mut World) {
+        if let Some(programs) = world.guests::<Programs>() {
+            programs.use_kafka(&self.shared.witness.book);
+        }
+        let slots = self.server_of.len();
+        world.add_servers(Box::new(self), slots);
+    }
+
+    fn with_server<T>(
+        &mut self,
+        world: &mut World,
+        index: NodeIndex,
+        work: impl FnOnce(&mut Server, &mut Surroundings<'_>) -> T,
+    ) -> Option<T> {
+        let Cluster { servers, server_of, shared, .. } = self;
+        let (now, network, chain) = (world.now(), &mut world.network, &mut world.slots[index].chain);
+        Some(work(&mut servers[*server_of.get(index)?], &mut Surroundings { now, shared, network, chain }))
+    }
+
+    fn step_server(&mut self, world: &mut World, index: NodeIndex) {
+        let (mut effects, main) = (Effects::new(), main_slot(world, index));
+        while !world.has_ended()
+            && let Some(deadline) = self.with_server(world, index, |server, _| server.deadline())
+            && let Some((now, input)) = world.take_input(index, || deadline.filter(|_| main == index))
+        {
+            let (kind, node) = (InputKind::from(&input), world.slots[index].id);
+            self.visit_before_step(world, index);
+            world.note_input(index, &input);
+            self.track_credentials(world, index, &input);
+            let done = self.with_server(world, index, |server, around| {
+                server.step(node, now, input, &mut effects, around)
+            });
+            self.inspect_server(world, main, now, &effects);
+            match self.with_server(world, index, |server, _| server.take_controller_effects()).flatten() {
+                Some((controller, mut own)) => {
+                    let second = world.index_of(controller);
+                    self.inspect_server(world, second, now, &own);
+                    perform_roles(world, self, index, kind, [(main, &mut effects), (second, &mut own)]);
+                }
+                None => {
+                    world.guest_stepped(index, kind, &mut effects);
+                    world.perform_for(self, index, &mut effects);
+                }
+            }
+            match done {
+                Some(Err(server::Failure::CannotRun(why))) => world.give_up_programs(Some(node), why),
+                Some(Err(server::Failure::Fatal(why))) => self.fatal.push((world.now(), node, why)),
+                _ => {}
+            }
+        }
     }
 }

@@ -31,9 +31,10 @@ use super::{
     new_topics::{POLL_INTERVAL, Readiness},
 };
 use crate::{
+    guests::{programs::address_of, visit::ClockShift},
     scenario::kafka::FirstElection,
     trace::world_event::WorldEvent,
-    world::{director::Control, network::Arrival, programs::address_of, visit::ClockShift},
+    world::{director::Control, network::Arrival},
 };
 
 const SIGTERM: i32 = 15;

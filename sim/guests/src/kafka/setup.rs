@@ -26,12 +26,12 @@ use super::{
     server::{Plan, Server},
 };
 use crate::{
+    guests::programs::address_of,
     scenario::{
         Scenario,
         file::{Actor, Disk, Topology},
     },
     simulate::{AllNodes, broker_config, controller_config},
-    world::programs::address_of,
 };
 
 /// The topics of coordinators, each with the setting for its number of partitions.
@@ -235,5 +235,12 @@ pub fn cluster(
     let processes = combined.processes(&nodes);
     let server_of =
         nodes.iter().map(|it| processes.partition_point(|other| *other < combined.process_of(*it))).collect();
-    Ok(Cluster { servers: processes.iter().map(server).collect::<Result<_, _>>()?, server_of, shared })
+    Ok(Cluster {
+        servers: processes.iter().map(server).collect::<Result<_, _>>()?,
+        server_of,
+        shared,
+        visitor: None,
+        missing_lines: Vec::new(),
+        fatal: Vec::new(),
+    })
 }

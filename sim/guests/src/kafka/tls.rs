@@ -14,6 +14,7 @@ use trial_model::{
 use trial_programs::{SocketId, Sockets};
 use trial_secure::tunnel::Tunnel;
 
+use super::Cluster;
 use crate::world::{NodeIndex, World};
 
 /// An empty frame. It stands for the ClientHello or the ServerHello.
@@ -54,17 +55,17 @@ impl ServerCredentials {
     }
 }
 
-impl World {
+impl Cluster {
     /// Follows the credentials and the clock of a server that takes an input.
-    pub(super) fn track_credentials(&mut self, index: NodeIndex, input: &Input) -> Option<()> {
-        self.slots[index].security.as_ref()?;
-        let node = self.slots[index].id;
-        for role in self.combined.all_roles(&[node]) {
-            let slot = &self.slots[self.index_of(role)];
+    pub(super) fn track_credentials(&mut self, world: &World, index: NodeIndex, input: &Input) -> Option<()> {
+        world.slots[index].security.as_ref()?;
+        let node = world.slots[index].id;
+        for role in world.combined.all_roles(&[node]) {
+            let slot = &world.slots[world.index_of(role)];
             let on_disk = &slot.security.as_ref()?.credentials;
-            let known = &mut self.kafka.as_deref_mut()?.shared.credentials.0;
+            let known = &mut self.shared.credentials.0;
             let (own, zero) = known.entry(role).or_insert_with(|| (on_disk.clone(), 0));
-            *zero = slot.clock.now(self.now).wall.0.saturating_sub(millis(self.now));
+            *zero = slot.clock.now(world.now()).wall.0.saturating_sub(millis(world.now()));
             match input {
                 Input::Start => own.clone_from(on_disk),
                 Input::Told(command) if role == node => {

@@ -2,10 +2,8 @@
 
 use super::setup;
 use crate::{
-    run::Options,
+    guests::{Inputs, WarmUpWorld, finish},
     scenario::{Scenario, kafka::Kafka},
-    simulate::build,
-    trace::names::SharedNames,
     world::engine,
 };
 
@@ -38,7 +36,11 @@ const SCENARIO: &str = r#"{
 
 /// Makes ready all that a run of the scenario on Kafka needs, and returns the version of its newest Kafka. `tell` gets a
 /// sentence before each long step. An error is a sentence with advice.
-pub fn prepare_kafka(scenario: &Scenario, tell: &mut dyn FnMut(&str)) -> Result<String, String> {
+pub fn prepare_kafka(
+    scenario: &Scenario,
+    build: WarmUpWorld,
+    tell: &mut dyn FnMut(&str),
+) -> Result<String, String> {
     let mut newest = String::new();
     for kafka in setup::installations(scenario, tell)?.into_values() {
         // The warm-up costs as much as twenty starts save. Older versions run too seldom for that.
@@ -51,12 +53,11 @@ pub fn prepare_kafka(scenario: &Scenario, tell: &mut dyn FnMut(&str)) -> Result<
             let scenario = serde_json::from_str(SCENARIO).and_then(serde_json::from_value);
             let mut scenario: Scenario = scenario.expect("it is a scenario");
             scenario.kafka = Some(Kafka::of(&kafka.wanted));
-            let until = Some(trial_model::time::Instant::ZERO + std::time::Duration::from_secs(40));
-            let options = &mut Options { until, unjudged: true, ..Options::default() };
-            let mut world = build(&scenario, 1, options, &SharedNames::default());
-            world.run_on(setup::cluster(&scenario, 1, None, true)?);
+            let mut world =
+                build(&scenario, trial_model::time::Instant::ZERO + std::time::Duration::from_secs(40));
+            setup::cluster(&scenario, 1, None, true)?.enter(&mut world);
             engine::direct::run(&mut world);
-            world.finish(false).programs.trouble.map_or(Ok(()), |(_, why)| Err(why))
+            finish(&mut world, &Inputs::default()).trouble.map_or(Ok(()), |(_, why)| Err(why))
         })?;
         newest = kafka.version;
     }

@@ -8,8 +8,8 @@ use super::{
     stack::{awaited, blocks_others},
 };
 use crate::{
-    check::Label, judge::programs::how_it_ends, scenario::values::Span, trace::names::RunNames,
-    world::unready::UnreadyProgram,
+    check::Label, guests::unready::UnreadyProgram, judge::programs::how_it_ends, scenario::values::Span,
+    trace::names::RunNames,
 };
 
 pub fn diagnose(

@@ -2,8 +2,8 @@
 
 use trial_programs::DiskFault as MachineFault;
 
+use super::Programs;
 use crate::world::{
-    World,
     director::Control,
     disk::{DiskFault, OpKind},
 };
@@ -26,12 +26,11 @@ pub fn machine_fault(fault: DiskFault) -> Option<MachineFault> {
     })
 }
 
-impl World {
+impl Programs {
     /// Carries out a control of a program's disk. Returns whether it was one.
-    pub(in crate::world) fn apply_to_program(&mut self, control: &Control) -> bool {
+    pub(super) fn apply_to_disk(&mut self, control: &Control) -> bool {
         let (Control::BeginDisk(node, id, _) | Control::EndDisk(node, id)) = *control else { return false };
-        let Some(guest) = self.programs.iter_mut().flat_map(|it| &mut it.guests).find(|it| it.node == node)
-        else {
+        let Some(guest) = self.guest(node) else {
             return false;
         };
         let disk = &mut guest.machine.disk;

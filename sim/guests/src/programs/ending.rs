@@ -16,10 +16,11 @@ use super::{
     guest::Guest,
 };
 use crate::{
+    guests::judging::{ask_judge, tell_judge},
     judge::{Judge, Recovery, untested::untested, wire::WireFact},
     scenario::Scenario,
     trace::names::VERIFY,
-    world::{Life, World, director::Control},
+    world::{Life, World},
 };
 
 /// The programs are idle when they have done nothing new for this long, unless `verify` says otherwise.
@@ -89,6 +90,17 @@ impl Ending {
         (self.overhang, self.idle_from) = (self.overhang.saturating_sub(delay), now + self.quiet);
     }
 
+    /// The last answer of the checks, if it will do. They are asked once a second while the run waits for programs anyway,
+    /// and more seldom between two readings of `arrives`.
+    pub fn recent_recovery(&self, now: Instant) -> Option<Recovery> {
+        let (then, recovery) = self.recovery?;
+        let second = |at: Instant| at.since(self.chaos_ends).as_secs();
+        let is_idling = now < self.idle_from.min(self.deadline) && second(then) == second(now);
+        let awaits_round =
+            self.arrivals.as_ref().is_some_and(|it| now < it.next_round()) && now.since(then) < ASK_EVERY;
+        (is_idling || awaits_round).then_some(recovery)
+    }
+
     pub fn of(scenario: &Scenario, seed: u64) -> Ending {
         let chaos_ends = Instant::ZERO + scenario.phases.chaos.0;
         let quiet = scenario.verify.as_ref().and_then(|it| it.quiet).map_or(QUIET, |quiet| quiet.0);
@@ -120,111 +132,94 @@ impl Ending {
     }
 }
 
-impl World {
-    /// The last answer of the checks, if it will do. They are asked once a second while the run waits for programs anyway,
-    /// and more seldom between two readings of `arrives`.
-    pub(in crate::world) fn recent_recovery(&self) -> Option<Recovery> {
-        let ending = &self.programs.as_ref()?.ending;
-        let (then, recovery) = ending.recovery?;
-        let second = |at: Instant| at.since(ending.chaos_ends).as_secs();
-        let is_idling = self.now < ending.idle_from.min(ending.deadline) && second(then) == second(self.now);
-        let awaits_round = ending.arrivals.as_ref().is_some_and(|it| self.now < it.next_round())
-            && self.now.since(then) < ASK_EVERY;
-        (is_idling || awaits_round).then_some(recovery)
-    }
-
+impl Programs {
     /// Goes on with the end of the run. Called whenever the checks were asked whether the cluster has settled.
-    pub(in crate::world) fn look_at_programs(&mut self, recovery: Recovery) {
-        let is_new = self.recent_recovery().is_none();
-        let Some(mut programs) = self.programs.take() else { return };
-        if is_new {
-            programs.ending.recovery = Some((self.now, recovery));
+    pub(super) fn advance_ending(&mut self, world: &mut World, recovery: Recovery) {
+        if self.ending.recent_recovery(world.now()).is_none() {
+            self.ending.recovery = Some((world.now(), recovery));
         }
-        if !self.director.postponed.is_zero() {
-            let delay = self.director.settles_from().since(programs.ending.chaos_ends);
-            programs.ending.postpone(delay);
+        if !world.director.postponed.is_zero() {
+            let delay = world.director.settles_from().since(self.ending.chaos_ends);
+            self.ending.postpone(delay);
         }
-        let verify = programs.place_of(VERIFY);
+        let verify = self.place_of(VERIFY);
         let mut starts_verify = false;
-        let step = programs.ending.step;
+        let step = self.ending.step;
         match step {
-            Step::Waiting if self.sends_new_input(&mut programs) => {}
-            Step::Waiting if self.begins_to_verify(&mut programs) => {
-                let ending = &mut programs.ending;
+            Step::Waiting if self.sends_new_input(world) => {}
+            Step::Waiting if self.begins_to_verify(world) => {
+                let ending = &mut self.ending;
                 starts_verify = verify.is_some() && !ending.has_failed_early;
                 ending.step = Step::Reading;
                 // Without `arrives`, the step lasts no time.
                 if ending.scenario.arrives().is_empty() {
-                    self.read_arrivals(&mut programs);
+                    self.read_arrivals(world);
                 }
             }
-            Step::Reading => self.read_arrivals(&mut programs),
-            Step::Verifying if verify.is_none_or(|place| programs.guests[place].is_done()) => {
-                if !programs.ending.has_failed_early
-                    && self.ask_judge(|it| it.history().wire.provisional_failure.is_some())
+            Step::Reading => self.read_arrivals(world),
+            Step::Verifying if verify.is_none_or(|place| self.guests[place].is_done()) => {
+                if !self.ending.has_failed_early
+                    && holds_for_judge(world, |it| it.history().wire.provisional_failure.is_some())
                 {
-                    (programs.ending.step, programs.ending.has_failed_early) = (Step::Waiting, true);
-                    if programs.ending.had_backlog {
-                        programs.ending.deadline = self.now + LONG_WAIT;
+                    (self.ending.step, self.ending.has_failed_early) = (Step::Waiting, true);
+                    if self.ending.had_backlog {
+                        self.ending.deadline = world.now() + LONG_WAIT;
                     }
                 } else {
-                    programs.ending.step = Step::Retiring;
-                    programs.guests.iter_mut().for_each(Guest::retire);
-                    let all = programs.guests.iter().map(|guest| self.index_of(guest.node));
-                    let running: Vec<_> = all.filter(|it| self.slots[*it].life == Life::Up).collect();
-                    self.instant.ready.extend(running);
+                    self.ending.step = Step::Retiring;
+                    self.guests.iter_mut().for_each(Guest::retire);
+                    let all = self.guests.iter().map(|guest| world.index_of(guest.node));
+                    let running: Vec<_> = all.filter(|it| world.slots[*it].life == Life::Up).collect();
+                    running.into_iter().for_each(|index| world.wake(index));
                 }
             }
-            Step::Retiring if programs.guests.iter().all(|guest| !guest.machine.is_running()) => {
-                programs.ending.step = Step::Over;
-                self.director.let_audit_begin();
+            Step::Retiring if self.guests.iter().all(|guest| !guest.machine.is_running()) => {
+                self.ending.step = Step::Over;
+                world.director.let_audit_begin();
             }
             _ => {}
         }
-        self.programs = Some(programs);
         if starts_verify {
-            self.apply(Control::Start(VERIFY));
+            world.begin_process(world.index_of(VERIFY));
         }
     }
 
     /// Starts the machine of `verify` with the stack, if `arrives` needs it before the load.
-    pub(super) fn start_early_reader(&mut self) {
-        let reads = self.programs.as_ref().is_some_and(|it| it.ending.scenario.reads_before_load());
-        if reads && self.slots[self.index_of(VERIFY)].life != Life::Up {
-            self.apply(Control::Start(VERIFY));
+    pub(super) fn start_early_reader(&mut self, world: &mut World) {
+        let reads = self.ending.scenario.reads_before_load();
+        if reads && world.slots[world.index_of(VERIFY)].life != Life::Up {
+            world.begin_process(world.index_of(VERIFY));
         }
     }
 
     /// Returns whether `arrives` knows what its destinations hold before the load.
-    pub(super) fn read_seeded_rows(&mut self, programs: &mut Programs) -> bool {
-        let mut arrivals = programs.ending.arrivals.take();
-        let is_known = arrivals.as_mut().is_none_or(|it| it.read_seeded_rows(self, programs));
-        programs.ending.arrivals = arrivals;
+    pub(super) fn read_seeded_rows(&mut self, world: &mut World) -> bool {
+        let mut arrivals = self.ending.arrivals.take();
+        let is_known = arrivals.as_mut().is_none_or(|it| it.read_seeded_rows(world, self));
+        self.ending.arrivals = arrivals;
         is_known
     }
 
     /// Goes on with `arrives`. After that, starts the command of `verify`, unless that starts with its machine.
-    fn read_arrivals(&mut self, programs: &mut Programs) {
-        if let Some(mut arrivals) = programs.ending.arrivals.take()
-            && !arrivals.advance(self, programs)
+    fn read_arrivals(&mut self, world: &mut World) {
+        if let Some(mut arrivals) = self.ending.arrivals.take()
+            && !arrivals.advance(world, self)
         {
-            programs.ending.arrivals = Some(arrivals);
+            self.ending.arrivals = Some(arrivals);
             return;
         }
-        programs.ending.step = Step::Verifying;
-        let has_command = programs.ending.scenario.verify.as_ref().is_some_and(|it| !it.run.is_empty());
-        if let Some(place) =
-            programs.place_of(VERIFY).filter(|it| has_command && programs.guests[*it].is_done())
-        {
-            let index = self.index_of(VERIFY);
-            programs.guests[place].start_again(self.slots[index].clock.now(self.now).monotonic);
-            self.instant.ready.push(index);
+        self.ending.step = Step::Verifying;
+        let has_command = self.ending.scenario.verify.as_ref().is_some_and(|it| !it.run.is_empty());
+        if let Some(place) = self.place_of(VERIFY).filter(|it| has_command && self.guests[*it].is_done()) {
+            let index = world.index_of(VERIFY);
+            self.guests[place].start_again(world.slots[index].clock.now(world.now()).monotonic);
+            world.wake(index);
         }
     }
 
     /// Whether the programs are idle, or their time is over. If so, tells the judge.
-    fn begins_to_verify(&mut self, programs: &mut Programs) -> bool {
-        let (now, Programs { guests, ending, services, .. }) = (self.now, programs);
+    fn begins_to_verify(&mut self, world: &mut World) -> bool {
+        let (now, Programs { guests, ending, services, outcome, .. }) = (world.now(), &mut *self);
         for guest in guests.iter_mut() {
             if guest.awaits_timeout(now) {
                 ending.deadline = ending.deadline.max(now + OVERTIME);
@@ -241,7 +236,7 @@ impl World {
         // A producer's last record may be sent just after the chaos phase.
         let input_ends = ending.chaos_ends + Duration::from_secs(1);
         if !is_late {
-            if !is_quiet || !self.director.was_at_rest() || now < ending.asks_at {
+            if !is_quiet || !world.director.was_at_rest() || now < ending.asks_at {
                 return false;
             }
             let scenario = ending.scenario.clone();
@@ -250,7 +245,7 @@ impl World {
                 let ledger = judge.ledger();
                 ledger.has_work_for_programs(busy.max(input_ends)) || untested(&scenario, &ledger).is_some()
             };
-            if is_running && self.ask_judge(has_work) {
+            if is_running && holds_for_judge(world, has_work) {
                 ending.asks_at = now + ASK_EVERY;
                 return false;
             }
@@ -259,18 +254,18 @@ impl World {
         ending.had_backlog = is_late
             && has_command
             && !ending.has_failed_early
-            && self.ask_judge(move |it| it.ledger().has_work_for_programs(input_ends));
+            && holds_for_judge(world, move |it| it.ledger().has_work_for_programs(input_ends));
         let provisional = ending.had_backlog || (!is_late && now.since(stirred) < ending.quiet);
         // A consumer of an endless stream may commit seldom.
         let grace = if is_quiet { ending.quiet } else { OVERTIME };
         let due_until = Instant(now.0.saturating_sub(grace.as_nanos() as u64)).max(input_ends);
-        self.batch.wire.push((now, VERIFY, WireFact::Verifies { due_until, provisional }));
-        self.of_programs.never_rested = !is_quiet && !ending.has_failed_early;
-        self.of_programs.verified = (is_running && !is_late).then(|| (now, now.since(busy)));
+        tell_judge(world, VERIFY, [WireFact::Verifies { due_until, provisional }]);
+        outcome.never_rested = !is_quiet && !ending.has_failed_early;
+        outcome.verified = (is_running && !is_late).then(|| (now, now.since(busy)));
         true
     }
+}
 
-    fn ask_judge(&mut self, question: impl FnOnce(&Judge) -> bool + Send + 'static) -> bool {
-        self.observing.ask(|it| it.judge.as_ref().is_some_and(question))
-    }
+fn holds_for_judge(world: &mut World, question: impl FnOnce(&Judge) -> bool + Send + 'static) -> bool {
+    ask_judge(world, question).unwrap_or(false)
 }

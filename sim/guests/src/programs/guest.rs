@@ -27,6 +27,7 @@ use super::{
 };
 use crate::{
     family::branch_time,
+    guests::{hang::HangSymptom, visit::ClockShift},
     judge::wire::WireFact,
     scenario::{
         Scenario,
@@ -35,7 +36,7 @@ use crate::{
         values::{Size, Span},
     },
     trace::names::VERIFY,
-    world::{hang::HangSymptom, network::Arrival, visit::ClockShift},
+    world::network::Arrival,
 };
 
 /// The memory of a container with a limit is counted so long after a turn.

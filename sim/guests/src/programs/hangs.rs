@@ -5,13 +5,11 @@ use std::time::Duration;
 use trial_model::{event::Event, protocol::ApiKey, time::Instant, units::NodeId};
 use trial_programs::SnapshotSink;
 
-use super::{Surroundings, guest::Guest};
+use super::{Programs, Surroundings, guest::Guest};
 use crate::{
+    guests::hang::{Hang, HangSymptom},
     trace::names::VERIFY,
-    world::{
-        TICK, World,
-        hang::{Hang, HangSymptom},
-    },
+    world::{TICK, World},
 };
 
 const SILENCE: Duration = Duration::from_secs(10);
@@ -64,11 +62,9 @@ impl Guest {
     }
 }
 
-impl World {
-    /// Gives each program a sink for a snapshot, when it surely hangs. The last one belongs to its [`Hang`].
-    pub fn on_hang(&mut self, sink_of: impl Fn(NodeId) -> SnapshotSink) {
-        for guest in self.programs.iter_mut().flat_map(|it| &mut it.guests) {
-            guest.machine.on_hang = Some(sink_of(guest.node));
-        }
+/// Gives each program a sink for a snapshot, when it surely hangs. The last one belongs to its [`Hang`].
+pub fn on_hang(world: &mut World, sink_of: impl Fn(NodeId) -> SnapshotSink) {
+    for guest in world.guests::<Programs>().into_iter().flat_map(|it| &mut it.guests) {
+        guest.machine.on_hang = Some(sink_of(guest.node));
     }
 }

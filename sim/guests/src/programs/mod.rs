@@ -1,4 +1,4 @@
-//! The user's own programs as nodes of the world. The world gives them their steps itself, so both engines run them alike.
+//! The user's own programs as nodes of the world.
 //!
 //! - `addresses`: the addresses and host names of the nodes.
 //! - `bootstrap`: whether a program could use its address of the brokers outside the simulation.
@@ -24,7 +24,6 @@
 //! - `activity`, `ending`: whether the programs are idle, and what follows then.
 //! - `arrivals`: whether each input has arrived.
 //! - `hangs`: whether a program hangs.
-//! - `interruption`: ctrl-c while a program computes.
 
 mod addresses;
 mod bootstrap;
@@ -59,9 +58,12 @@ mod activity;
 mod ending;
 mod arrivals;
 mod hangs;
-mod interruption;
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use trial_model::{
     machine::Effects,
@@ -71,14 +73,18 @@ use trial_model::{
 use trial_programs::{Machine, Stage, StageMachines};
 use trial_wire::ClusterBook;
 
-pub use self::classes::prepare_programs;
 use self::{addresses::Addresses, ending::Ending, guest::Guest, services::Services};
 pub(super) use self::{
     addresses::{address_of, server_at},
     connections::ending_of,
     disk::machine_fault,
 };
-use super::{NodeIndex, NodeSecurity, World, network::Network, visit::ClockShift};
+pub use self::{classes::prepare_programs, hangs::on_hang, stalls::on_stall};
+use super::{
+    Inputs, ProgramOutcome, WarmUpWorld,
+    judging::tell_judge,
+    visit::{ClockShift, Visited, Visitor},
+};
 use crate::{
     scenario::{
         Scenario,
@@ -88,6 +94,11 @@ use crate::{
         InputKind,
         names::{RunNames, VERIFY},
         world_event::Stop,
+    },
+    world::{
+        Guests, NodeIndex, NodeSecurity, Slot, TICK, World,
+        director::{Control, Recovery},
+        network::Network,
     },
 };
 
@@ -106,6 +117,10 @@ pub(super) struct Programs {
     ending: Ending,
     /// Where the files that the programs have written are kept.
     keep: Option<PathBuf>,
+    inputs: Arc<Inputs>,
+    visitor: Option<Visitor>,
+    /// What the run has shown so far.
+    outcome: ProgramOutcome,
 }
 
 /// What a guest needs of the world during a step.
@@ -121,7 +136,198 @@ struct Surroundings<'a> {
     clock: Now,
     /// What its machine has, if the cluster has security.
     security: Option<&'a NodeSecurity>,
-    slots: &'a [super::slot::Slot],
+    slots: &'a [Slot],
+}
+
+/// Makes the programs of a scenario the processes of their nodes. Must be called before the first instant. Their
+/// files are copied to `keep` at the end.
+pub fn add_programs(
+    world: &mut World,
+    scenario: &Scenario,
+    seed: u64,
+    inputs: &Arc<Inputs>,
+    keep: Option<&Path>,
+    build: WarmUpWorld,
+) {
+    if let Err(why) = scenario.check_variables().and_then(|()| scenario.check_containers()) {
+        return world.give_up_programs(None, why);
+    }
+    let addresses = Addresses::of(scenario);
+    let services = match Services::new(scenario, seed, &addresses, inputs) {
+        Ok(services) => services,
+        Err(why) => return world.give_up_programs(None, why),
+    };
+    let folder = scenario.real_folder();
+    let mut stage = match Stage::new(&folder, &[]) {
+        Ok(stage) => stage,
+        Err(error) => {
+            let why = format!(
+                "the folder {} or the temporary directory cannot be used: {error}",
+                folder.to_string_lossy()
+            );
+            return world.give_up_programs(None, why);
+        }
+    };
+    stage.keeps_waiting = world.share_progress();
+    stage.set_seed(seed);
+    crate::scenario::results::paths().for_each(|it| stage.hide(&it));
+    let of_workload =
+        scenario.all_clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
+            Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
+            _ => None,
+        });
+    let of_verify = scenario.verify.iter().map(|it| (VERIFY, Verify::NAME.into(), 0, it.program()));
+    let guests = of_workload.chain(of_verify).map(|(node, name, nth, mut program)| {
+        // A fault decides when a spare instance runs.
+        if nth >= program.count {
+            (program.from, program.until) = Default::default();
+        }
+        if crate::family::branch_time(seed).is_some() {
+            classes::share_classes(&mut program, scenario, &mut stage, build)?;
+        }
+        if scenario.has_https() {
+            services::https::trust_stubs(&mut program);
+        }
+        let mut guest = Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses);
+        if node != VERIFY {
+            guest.connections.bootstrap =
+                bootstrap::BootstrapWatch::of(&program, &scenario.topology.listeners);
+        }
+        Ok(guest)
+    });
+    let guests = match guests.collect::<Result<Vec<Guest>, String>>() {
+        Ok(guests) => guests,
+        Err(why) => return world.give_up_programs(None, why),
+    };
+    let nodes = guests.iter().map(|guest| guest.node).chain(services.nodes()).collect();
+    let programs = Programs {
+        guests,
+        stage,
+        services,
+        book: addresses.book(scenario),
+        on_kafka: false,
+        addresses,
+        ready_since: None,
+        new_input: recovery::NewInput::of(scenario),
+        ending: Ending::of(scenario, seed),
+        keep: keep.map(Path::to_owned),
+        inputs: inputs.clone(),
+        visitor: None,
+        outcome: ProgramOutcome::default(),
+    };
+    world.add_programs(Box::new(programs), nodes);
+}
+
+/// Asks for the trail of the input with this id. It changes nothing of the run.
+pub fn follow_input(world: &mut World, id: String) {
+    if let Some(programs) = world.guests::<Programs>() {
+        programs.outcome.arrivals.followed = Some(id);
+    }
+}
+
+impl Guests for Programs {
+    fn between_instants(&mut self, world: &mut World) {
+        self.visit_between_instants(world);
+    }
+
+    fn step(&mut self, world: &mut World) {
+        if !world.network.has_arrivals() && !world.has_ready_program() {
+            return;
+        }
+        if self.book.names.count() != world.names.topics().len() {
+            self.book.names.set(world.names.topics());
+        }
+        let now = world.now();
+        // A machine's kernel takes what arrives, even while its program is paused.
+        for arrival in world.network.take_arrivals(|_| true) {
+            if !self.has(arrival.to) {
+                continue;
+            }
+            let index = world.index_of(arrival.to);
+            world.slots[index].chain.step(now, &arrival);
+            if let Some(place) = self.place_of(arrival.to) {
+                let (guest, mut around) = self.surroundings(world, place);
+                guest.arrive(arrival, &mut around);
+            } else {
+                self.services.arrive(now, arrival, &mut world.network);
+            }
+            world.wake(index);
+        }
+        for index in world.take_ready_programs() {
+            self.step_program(world, index);
+        }
+        self.pass_on_file_news(world);
+    }
+
+    fn apply(&mut self, world: &mut World, control: &Control) -> bool {
+        match control {
+            Control::Preempt(node, id, fault) => self.preempt(*node, *id, fault.as_deref()),
+            Control::BeginRequests(node, fault) => self.fail_requests(*node, fault, true),
+            Control::EndRequests(node, fault) => self.fail_requests(*node, fault, false),
+            Control::Stack(node, control) => self.apply_to_peers(world, *node, control.as_ref().clone()),
+            _ => return self.apply_to_disk(control),
+        }
+        false
+    }
+
+    fn process_ended(&mut self, world: &mut World, index: NodeIndex, how: Stop, _: bool) {
+        let (now, slot) = (world.now(), &world.slots[index]);
+        self.services.crash(now, slot.id);
+        if let Some(place) = self.place_of(slot.id) {
+            let local = slot.clock.now(now).monotonic;
+            self.guests[place].kill(&mut self.stage, now, (how == Stop::PowerLoss).then_some(local));
+            self.pass_on_file_news(world);
+        }
+    }
+
+    fn reseed(&mut self, seed: u64) {
+        self.guests.iter_mut().for_each(|it| it.reseed(seed));
+        self.services.reseed(seed);
+    }
+
+    fn look_at_stack(&mut self, world: &mut World) -> bool {
+        self.start_early_reader(world);
+        let is_ready = self.advance_stack(world) && self.read_seeded_rows(world);
+        if is_ready {
+            self.end_startup(world);
+        }
+        is_ready
+    }
+
+    fn recent_recovery(&self, now: Instant) -> Option<Recovery> {
+        self.ending.recent_recovery(now)
+    }
+
+    fn settle(&mut self, world: &mut World, recovery: Recovery) {
+        self.advance_ending(world, recovery);
+    }
+
+    fn next_request(&self) -> Option<Instant> {
+        self.services.next_request()
+    }
+
+    fn take_future(&mut self, scenario: &Scenario, seed: u64, delay: Duration) {
+        let former = std::mem::replace(&mut self.ending, Ending::of(scenario, seed));
+        self.ending.inherit(former);
+        self.ending.postpone(delay);
+        self.new_input = recovery::NewInput::of(scenario);
+        self.services.chaos = scenario.phases.chaos;
+    }
+}
+
+impl Visited for Programs {
+    fn visitor(&mut self) -> &mut Option<Visitor> {
+        &mut self.visitor
+    }
+
+    fn machine_of(
+        &mut self,
+        world: &World,
+        index: NodeIndex,
+    ) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
+        let place = self.place_of(world.slots[index].id)?;
+        Some((&mut self.guests[place].machine, &mut self.stage, ClockShift::default()))
+    }
 }
 
 impl Programs {
@@ -130,7 +336,7 @@ impl Programs {
     }
 
     /// Whether a node is a program or a service.
-    fn has(&self, node: NodeId) -> bool {
+    pub(super) fn has(&self, node: NodeId) -> bool {
         self.place_of(node).is_some() || self.services.nodes().any(|it| it == node)
     }
 
@@ -141,192 +347,50 @@ impl Programs {
         }
     }
 
-    pub(super) fn reseed(&mut self, seed: u64) {
-        self.guests.iter_mut().for_each(|it| it.reseed(seed));
-        self.services.reseed(seed);
-    }
-
-    /// The latest instant at which an HTTP client plans its next request.
-    pub(super) fn next_request(&self) -> Option<Instant> {
-        self.services.next_request()
-    }
-
-    /// Goes on with the faults and phases of `scenario`. The chaos phase has begun after `delay`, and is not over.
-    pub(super) fn take_future(&mut self, scenario: &Scenario, seed: u64, delay: std::time::Duration) {
-        let former = std::mem::replace(&mut self.ending, Ending::of(scenario, seed));
-        self.ending.inherit(former);
-        self.ending.postpone(delay);
-        self.new_input = recovery::NewInput::of(scenario);
-        self.services.chaos = scenario.phases.chaos;
-    }
-
-    pub(super) fn machine_of(&mut self, node: NodeId) -> Option<(&mut Machine, &mut Stage, ClockShift)> {
-        let place = self.place_of(node)?;
-        Some((&mut self.guests[place].machine, &mut self.stage, ClockShift::default()))
-    }
-}
-
-impl World {
-    /// Makes the programs of a scenario the processes of their nodes. Must be called before the first instant. Their
-    /// files are copied to `keep` at the end.
-    pub fn add_programs(&mut self, scenario: &Scenario, seed: u64, keep: Option<&Path>) {
-        if let Err(why) = scenario.check_variables().and_then(|()| scenario.check_containers()) {
-            return self.give_up_programs(None, why);
-        }
-        let addresses = Addresses::of(scenario);
-        let services = match Services::new(scenario, seed, &addresses, &self.inputs) {
-            Ok(services) => services,
-            Err(why) => return self.give_up_programs(None, why),
-        };
-        let folder = scenario.real_folder();
-        let mut stage = match Stage::new(&folder, &[]) {
-            Ok(stage) => stage,
-            Err(error) => {
-                let why = format!(
-                    "the folder {} or the temporary directory cannot be used: {error}",
-                    folder.to_string_lossy()
-                );
-                return self.give_up_programs(None, why);
-            }
-        };
-        self.let_interrupt(&mut stage);
-        stage.set_seed(seed);
-        crate::scenario::results::paths().for_each(|it| stage.hide(&it));
-        let of_workload =
-            scenario.all_clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
-                Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
-                _ => None,
-            });
-        let of_verify = scenario.verify.iter().map(|it| (VERIFY, Verify::NAME.into(), 0, it.program()));
-        let guests = of_workload.chain(of_verify).map(|(node, name, nth, mut program)| {
-            // A fault decides when a spare instance runs.
-            if nth >= program.count {
-                (program.from, program.until) = Default::default();
-            }
-            if crate::family::branch_time(seed).is_some() {
-                classes::share_classes(&mut program, scenario, &mut stage)?;
-            }
-            if scenario.has_https() {
-                services::https::trust_stubs(&mut program);
-            }
-            let mut guest = Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses);
-            if node != VERIFY {
-                guest.connections.bootstrap =
-                    bootstrap::BootstrapWatch::of(&program, &scenario.topology.listeners);
-            }
-            Ok(guest)
-        });
-        let guests = match guests.collect::<Result<Vec<Guest>, String>>() {
-            Ok(guests) => guests,
-            Err(why) => return self.give_up_programs(None, why),
-        };
-        self.network.programs = guests.iter().map(|guest| guest.node).chain(services.nodes()).collect();
-        self.programs = Some(Box::new(Programs {
-            guests,
-            stage,
-            services,
-            book: addresses.book(scenario),
-            on_kafka: false,
-            addresses,
-            ready_since: None,
-            new_input: recovery::NewInput::of(scenario),
-            ending: Ending::of(scenario, seed),
-            keep: keep.map(Path::to_owned),
-        }));
-    }
-
     /// The brokers are Apache Kafka's, and `book` has the ids of their topics.
-    pub(super) fn tell_programs_of_kafka(&mut self, book: &ClusterBook) {
-        if let Some(programs) = &mut self.programs {
-            (programs.on_kafka, programs.book.learned) = (true, book.learned.clone());
-        }
+    pub(super) fn use_kafka(&mut self, book: &ClusterBook) {
+        (self.on_kafka, self.book.learned) = (true, book.learned.clone());
     }
 
-    pub(super) fn runs_program(&self, index: NodeIndex) -> bool {
-        self.programs.as_ref().is_some_and(|programs| programs.has(self.slots[index].id))
-    }
-
-    /// Takes the nodes with programs from those that are ready, and lets them step.
-    pub(super) fn step_programs(&mut self) {
-        if !self.network.has_arrivals() && !self.instant.ready.iter().any(|index| self.runs_program(*index)) {
-            return;
-        }
-        let Some(mut programs) = self.programs.take() else { return };
-        if programs.book.names.count() != self.names.topics().len() {
-            programs.book.names.set(self.names.topics());
-        }
-        // A machine's kernel takes what arrives, even while its program is paused.
-        for arrival in self.network.take_arrivals(|_| true) {
-            if !programs.has(arrival.to) {
-                continue;
-            }
-            let index = self.index_of(arrival.to);
-            self.slots[index].chain.step(self.now, &arrival);
-            if let Some(place) = programs.place_of(arrival.to) {
-                let (guest, mut around) = self.surroundings(&mut programs, place);
-                guest.arrive(arrival, &mut around);
-            } else {
-                programs.services.arrive(self.now, arrival, &mut self.network);
-            }
-            self.instant.ready.push(index);
-        }
-        self.instant.ready.sort_unstable();
-        self.instant.ready.dedup();
-        let slots = &self.slots;
-        let ready = self.instant.ready.extract_if(.., |index| programs.has(slots[*index].id));
-        for index in ready.collect::<Vec<_>>() {
-            self.step_program(&mut programs, index);
-        }
-        self.programs = Some(programs);
-        self.pass_on_file_news();
+    fn guest(&mut self, node: NodeId) -> Option<&mut Guest> {
+        self.place_of(node).map(|place| &mut self.guests[place])
     }
 
     /// A program may wait for a lock or a file of another one.
-    fn pass_on_file_news(&mut self) {
-        let woken = self.programs.iter().flat_map(|it| &it.guests).filter(|it| it.machine.has_file_news());
-        for node in woken.map(|it| it.node).collect::<Vec<_>>() {
-            self.look_at(self.index_of(node), self.now + super::TICK);
+    fn pass_on_file_news(&self, world: &mut World) {
+        for guest in self.guests.iter().filter(|it| it.machine.has_file_news()) {
+            world.look_at(world.index_of(guest.node), world.now() + TICK);
         }
     }
 
     fn surroundings<'a>(
         &'a mut self,
-        programs: &'a mut Programs,
+        world: &'a mut World,
         place: usize,
     ) -> (&'a mut Guest, Surroundings<'a>) {
-        let Programs { guests, stage, addresses, book, on_kafka, .. } = programs;
-        let slot = &self.slots[self.index_of(guests[place].node)];
-        let (clock, security) = (slot.clock.now(self.now), slot.security.as_deref());
-        let (now, network, names) = (self.now, &mut self.network, &self.names);
+        let Programs { guests, stage, addresses, book, on_kafka, .. } = self;
+        let (now, slot) = (world.now(), &world.slots[world.index_of(guests[place].node)]);
+        let (clock, security) = (slot.clock.now(now), slot.security.as_deref());
+        let (network, names, slots) = (&mut world.network, &world.names, &world.slots[..]);
+        let on_kafka = *on_kafka;
         (
             &mut guests[place],
-            Surroundings {
-                now,
-                stage,
-                network,
-                addresses,
-                book,
-                on_kafka: *on_kafka,
-                names,
-                clock,
-                security,
-                slots: &self.slots,
-            },
+            Surroundings { now, stage, network, addresses, book, on_kafka, names, clock, security, slots },
         )
     }
 
-    fn step_program(&mut self, programs: &mut Programs, index: NodeIndex) {
-        let (node, mut effects) = (self.slots[index].id, Effects::new());
-        let Some(place) = programs.place_of(node) else {
-            return self.step_service(&mut programs.services, index);
+    fn step_program(&mut self, world: &mut World, index: NodeIndex) {
+        let (node, mut effects) = (world.slots[index].id, Effects::new());
+        let Some(place) = self.place_of(node) else {
+            return self.services.step(world, index);
         };
-        while !self.ended
-            && let Some((now, input)) = self.take_input(index, || programs.guests[place].deadline())
+        while !world.has_ended()
+            && let Some((now, input)) = world.take_input(index, || self.guests[place].deadline())
         {
             let kind = InputKind::from(&input);
-            self.visit_before_step(index, Some(programs));
-            self.note_input(index, &input);
-            let (guest, mut around) = self.surroundings(programs, place);
+            self.visit_before_step(world, index);
+            world.note_input(index, &input);
+            let (guest, mut around) = self.surroundings(world, place);
             let trouble = guest.step(now, input, &mut effects, &mut around).err();
             let misled = guest.connections.bootstrap.misleads(&effects.events);
             let trouble = trouble.or(misled.map(|it| bootstrap::trouble(&around.names.node_name(node), it)));
@@ -334,59 +398,42 @@ impl World {
             guest.topics.note(&facts, around.names);
             guest.broken.note(&facts);
             let has_exited = std::mem::take(&mut guest.has_exited);
-            broken_connections::take_ended(&mut programs.guests, place, self.now);
+            broken_connections::take_ended(&mut self.guests, place, world.now());
             if has_exited {
-                facts.push(start_races::note_exit(&mut programs.guests, place, self.now));
+                facts.push(start_races::note_exit(&mut self.guests, place, world.now()));
             }
-            facts.extend(programs.guests[place].hindrance(self.now));
-            self.record_stalls(&mut programs.guests[place]);
+            facts.extend(self.guests[place].hindrance(world.now()));
+            self.guests[place].record_stalls(world, &mut self.outcome);
             if node != VERIFY {
-                programs.ending.activity.step(self.now, node, &facts, &effects.events, &self.names);
+                self.ending.activity.step(world.now(), node, &facts, &effects.events, &world.names);
             }
-            self.batch.wire.extend(facts.into_iter().map(|fact| (self.now, node, fact)));
-            self.record_step(index, kind, &mut effects, None);
-            self.perform(index, &mut effects);
-            trouble.into_iter().for_each(|why| self.give_up_programs(Some(node), why));
-        }
-    }
-
-    /// A fault has ended the process of a node, or has taken its power.
-    pub(super) fn program_ended(&mut self, index: NodeIndex, how: Stop) {
-        let slot = &self.slots[index];
-        self.programs.iter_mut().for_each(|it| it.services.crash(self.now, slot.id));
-        if let Some(programs) = &mut self.programs
-            && let Some(place) = programs.place_of(slot.id)
-        {
-            let local = slot.clock.now(self.now).monotonic;
-            programs.guests[place].kill(
-                &mut programs.stage,
-                self.now,
-                (how == Stop::PowerLoss).then_some(local),
-            );
-            self.pass_on_file_news();
+            tell_judge(world, node, facts);
+            world.guest_stepped(index, kind, &mut effects);
+            world.perform(index, &mut effects);
+            trouble.into_iter().for_each(|why| world.give_up_programs(Some(node), why));
         }
     }
 
     /// Ends all processes, and keeps what they have read and written.
-    pub(super) fn finish_programs(&mut self) {
-        let Some(mut programs) = self.programs.take() else { return };
-        programs.services.report(&mut self.of_programs);
-        programs.new_input.report(&mut self.of_programs);
-        self.report_peers(&mut programs);
-        let Programs { guests, stage, keep, .. } = &mut *programs;
+    pub(super) fn finish(&mut self, world: &mut World) -> ProgramOutcome {
+        self.services.report(&mut self.outcome);
+        self.new_input.report(&mut self.outcome);
+        self.report_peers(world);
+        let Programs { guests, stage, keep, .. } = self;
         guests.iter_mut().for_each(|guest| guest.machine.stop(stage));
-        self.of_programs.notes.extend(guests.iter().filter_map(|it| it.missed_stall(&self.names)));
-        self.of_programs.hangs = guests.iter_mut().filter_map(|it| it.hangs.surest.take()).collect();
-        request_faults::report(guests, &mut self.director);
+        self.outcome.notes.extend(guests.iter().filter_map(|it| it.missed_stall(&world.names)));
+        self.outcome.hangs = guests.iter_mut().filter_map(|it| it.hangs.surest.take()).collect();
+        request_faults::report(guests, &mut world.director);
         for guest in guests.iter().filter(|it| it.node != VERIFY) {
             let errors = guest.connections.observer.exchanges.possible_errors();
-            self.of_programs.possible_errors.extend(errors.map(|it| (guest.node, it.api, it.error)));
+            self.outcome.possible_errors.extend(errors.map(|it| (guest.node, it.api, it.error)));
         }
-        self.of_programs.files_read = stage.files_read();
-        self.of_programs.never_connected =
+        self.outcome.files_read = stage.files_read();
+        self.outcome.never_connected =
             guests.iter().all(|it| it.node == VERIFY || !it.has_reached_a_broker());
-        self.of_programs.cpu += stage.processor_time();
-        self.of_programs.unkept =
+        self.outcome.cpu += stage.processor_time();
+        self.outcome.unkept =
             keep.as_ref().and_then(|to| stage.keep_written(to).err()).map(|it| it.to_string());
+        std::mem::take(&mut self.outcome)
     }
 }

@@ -7,6 +7,7 @@ use trial_programs::{LookupFault, NameServer};
 
 use super::{Programs, guest::Guest};
 use crate::{
+    guests::{contacts::Contacts, judging::tell_judge},
     judge::wire::WireFact,
     scenario::faults::{
         break_connection::Breakage,
@@ -16,7 +17,6 @@ use crate::{
     words::moment,
     world::{
         World,
-        contacts::Contacts,
         director::stack_faults::{PeerFault, StackControl},
         network::{FaultId, Network, StreamEnd},
     },
@@ -163,60 +163,63 @@ impl Guest {
     }
 }
 
-impl World {
-    pub(in crate::world) fn apply_to_peers(&mut self, node: NodeId, control: StackControl) {
-        let Some(programs) = self.programs.as_deref_mut().filter(|_| node != VERIFY) else { return };
-        let (now, network) = (self.now, &mut self.network);
-        match (control, programs.place_of(node)) {
+impl Programs {
+    pub(super) fn apply_to_peers(&mut self, world: &mut World, node: NodeId, control: StackControl) {
+        if node == VERIFY {
+            return;
+        }
+        let (now, network) = (world.now(), &mut world.network);
+        match (control, self.place_of(node)) {
+            (StackControl::Admit(_), _) => return,
             (StackControl::Begin(id, name, fault), Some(place)) => {
-                programs.guests[place].begin_peer_fault(now, (id, name), fault, network)
+                self.guests[place].begin_peer_fault(now, (id, name), fault, network)
             }
-            (StackControl::End(id), Some(place)) => programs.guests[place].end_peer_fault(now, id, network),
+            (StackControl::End(id), Some(place)) => self.guests[place].end_peer_fault(now, id, network),
             (StackControl::Pace(_, Some(factor @ 2..)), None) => {
-                let next = programs.services.begin_burst(now, node, factor);
-                return next.into_iter().for_each(|next| self.look_at(self.index_of(node), next));
+                let next = self.services.begin_burst(now, node, factor);
+                return next.into_iter().for_each(|next| world.look_at(world.index_of(node), next));
             }
             (StackControl::Move, _) => {
-                programs.addresses.renumber(node);
-                for guest in &mut programs.guests {
-                    guest.machine.sockets.address = programs.addresses.present(guest.node);
-                    guest.machine.sockets.name_server.hosts.clone_from(&programs.addresses.hosts);
+                self.addresses.renumber(node);
+                for guest in &mut self.guests {
+                    guest.machine.sockets.address = self.addresses.present(guest.node);
+                    guest.machine.sockets.name_server.hosts.clone_from(&self.addresses.hosts);
                 }
             }
             _ => {}
         }
-        let hindrance = programs.place_of(node).and_then(|place| programs.guests[place].hindrance(now));
-        self.batch.wire.extend(hindrance.map(|fact| (now, node, fact)));
+        let hindrance = self.place_of(node).and_then(|place| self.guests[place].hindrance(now));
+        tell_judge(world, node, hindrance);
     }
 
     /// Adds to the outcome what the programs have used, and to each fault what it has met.
-    pub(super) fn report_peers(&mut self, programs: &mut Programs) {
+    pub(super) fn report_peers(&mut self, world: &mut World) {
         let mut faults = Vec::new();
-        for guest in programs.guests.iter_mut().filter(|it| it.node != VERIFY) {
+        for guest in self.guests.iter_mut().filter(|it| it.node != VERIFY) {
             let (name, mut peers) =
-                (self.names.node_name(guest.node), std::mem::take(&mut guest.connections.peers));
+                (world.names.node_name(guest.node), std::mem::take(&mut guest.connections.peers));
             for ((node, address), at) in peers.former_addresses {
-                let (node, at) = (self.names.node_name(node), moment(at.0));
-                self.of_programs
+                let (node, at) = (world.names.node_name(node), moment(at.0));
+                self.outcome
                     .notes
                     .push(format!("{name} still dialled {address} at {at}, the former address of {node}"));
             }
             for (node, at) in peers.half_open {
-                let (node, at) = (self.names.node_name(node), moment(at.0));
-                self.of_programs
+                let (node, at) = (world.names.node_name(node), moment(at.0));
+                self.outcome
                     .notes
                     .push(format!("{name} still waited at {at} on a half-open connection to {node}"));
             }
             peers.contacts.is_server = guest.machine.sockets.has_served();
             faults.append(&mut peers.faults);
             peers.contacts.names = std::mem::take(&mut guest.machine.sockets.name_server.asked);
-            self.of_programs.contacts.insert(name, peers.contacts);
+            self.outcome.contacts.insert(name, peers.contacts);
         }
         // Of several instances, the one that was hit first counts.
         faults.sort_by_key(|it| (it.id, it.hit.unwrap_or(Instant::FOREVER)));
         faults.dedup_by_key(|it| it.id);
         for it in faults {
-            let Some(record) = self.director.fault_record(&it.name, it.began) else { continue };
+            let Some(record) = world.director.fault_record(&it.name, it.began) else { continue };
             record.hit = it.hit.is_some();
             record.what += &match (it.fault, it.hit) {
                 (PeerFault::HalfOpen(_), Some(_)) => continue,
@@ -230,9 +233,7 @@ impl World {
             };
         }
     }
-}
 
-impl Programs {
     /// Whether a fault has waited for a request, a lookup or a connection, and has met none so far.
     pub(super) fn has_missed(&self, id: &str, since: Instant) -> bool {
         let hits = self.guests.iter().map(|it| &it.connections).flat_map(|of| {

@@ -12,14 +12,11 @@ use trial_wire::{
     Call, FetchSession, KafkaError, Refusal, RequestParts, SIZE_BYTES, read_response, refuse, write_response,
 };
 
-use super::{Surroundings, exchanges::has_error, guest::Guest};
+use super::{Programs, Surroundings, exchanges::has_error, guest::Guest};
 use crate::{
     scenario::faults::{FailRequest, kafka_errors},
     words::moment,
-    world::{
-        World,
-        director::{Director, RequestFault},
-    },
+    world::director::{Director, RequestFault},
 };
 
 /// How long the batches behind a rejected first batch get its error, unless that batch comes again.
@@ -198,16 +195,15 @@ impl Interference {
     }
 }
 
-impl World {
+impl Programs {
     /// Begins or ends a fault for one instance.
-    pub(in crate::world) fn fail_requests(&mut self, node: NodeId, fault: RequestFault, begins: bool) {
-        let mut guests = self.programs.iter_mut().flat_map(|it| &mut it.guests);
-        let Some(guest) = guests.find(|it| it.node == node) else { return };
+    pub(super) fn fail_requests(&mut self, node: NodeId, fault: &RequestFault, begins: bool) {
+        let Some(guest) = self.guest(node) else { return };
         let all = &mut guest.connections.observer.exchanges.faults.all;
         if begins {
-            all.push(Begun { fault, is_over: false, hits: Vec::new() });
+            all.push(Begun { fault: fault.clone(), is_over: false, hits: Vec::new() });
         } else {
-            all.iter_mut().filter(|it| it.fault == fault).for_each(|it| it.is_over = true);
+            all.iter_mut().filter(|it| it.fault == *fault).for_each(|it| it.is_over = true);
         }
     }
 }

@@ -12,8 +12,9 @@ use super::{
     peer_faults::{ActiveFault, Peers},
 };
 use crate::{
+    guests::contacts::find_text,
     scenario::faults::break_connection::Breakage,
-    world::{contacts::find_text, director::stack_faults::PeerFault, network::FaultId},
+    world::{director::stack_faults::PeerFault, network::FaultId},
 };
 
 /// Whose turn it is on a connection, and what faults have done to it.

@@ -47,24 +47,10 @@ fn is_hopeless(guest: &Guest, it: &Readiness, guests: &[Guest]) -> bool {
             && it.waited >= LEAST_PATIENCE
 }
 
-impl World {
-    /// Called at steady intervals, from the moment at which the cluster runs until the stack is ready.
-    pub(in crate::world) fn look_at_stack(&mut self) {
-        self.start_early_reader();
-        let Some(mut programs) = self.programs.take() else { return };
-        let is_ready = self.advance_stack(&mut programs) && self.read_seeded_rows(&mut programs);
-        if is_ready {
-            self.end_startup(&mut programs);
-        }
-        self.programs = Some(programs);
-        if is_ready {
-            self.director.begin_chaos(self.now, &self.names).into_iter().for_each(|it| self.apply(it));
-        }
-    }
-
+impl Programs {
     /// Returns whether the stack is ready.
-    fn advance_stack(&mut self, programs: &mut Programs) -> bool {
-        let (now, guests) = (self.now, &mut programs.guests);
+    pub(super) fn advance_stack(&mut self, world: &mut World) -> bool {
+        let (now, guests) = (world.now(), &mut self.guests);
         let unready = awaited(guests).filter(|(_, it)| !it.is_ready(now));
         let unready: Vec<String> = unready.map(|(_, it)| it.program.name.clone()).collect();
         let unstarted = awaited(guests).filter(|(_, it)| it.passed.is_none() && it.waited < HEAD_START);
@@ -87,7 +73,7 @@ impl World {
                 (it.awaits_retry, it.retried_starts) = (None, it.retried_starts + 1);
             }
             if is_retried || guest.is_held && !must_wait {
-                let local = self.wake_guest(guest);
+                let local = guest.wake(world);
                 guest.release(local);
             }
         }
@@ -95,38 +81,40 @@ impl World {
             awaited(guests).filter(|(guest, it)| !it.is_ready(now) && is_hopeless(guest, it, guests));
         // A program that cannot reach another one is seldom the cause.
         if let Some((guest, it)) = hopeless.min_by_key(|(_, it)| it.refused_by.is_some()) {
-            (self.of_programs.unready, self.ended) =
-                (Some(diagnose(now, guest, it, guests, &self.names)), true);
+            self.outcome.unready = Some(diagnose(now, guest, it, guests, &world.names));
+            world.end_run();
         }
-        programs.ready_since = unready.is_empty().then(|| programs.ready_since.unwrap_or(now));
-        programs.ready_since.is_some_and(|since| !is_starting || now.since(since) >= STEADY)
+        self.ready_since = unready.is_empty().then(|| self.ready_since.unwrap_or(now));
+        self.ready_since.is_some_and(|since| !is_starting || now.since(since) >= STEADY)
     }
 
-    fn end_startup(&mut self, programs: &mut Programs) {
-        let mut all: Vec<_> = awaited(&programs.guests).collect();
+    pub(super) fn end_startup(&mut self, world: &mut World) {
+        let mut all: Vec<_> = awaited(&self.guests).collect();
         all.sort_by_key(|(_, it)| it.passed.unwrap_or(Instant::FOREVER));
         let told = |(guest, it): (&Guest, &Readiness)| {
             let when = it.passed.map_or("without a probe".into(), |at| format!("at {}", moment(at.0)));
             let starts =
                 if it.failures == 0 { String::new() } else { format!(" ({} starts)", it.failures + 1) };
-            format!("{} {when}{starts}", self.names.node_name(guest.node))
+            format!("{} {when}{starts}", world.names.node_name(guest.node))
         };
-        self.of_programs.readiness = all.into_iter().map(told).collect();
-        self.of_programs.ready = Some(self.now);
-        programs.ending.postpone(self.now.since(Instant::ZERO));
-        for guest in &mut programs.guests {
+        self.outcome.readiness = all.into_iter().map(told).collect();
+        self.outcome.ready = Some(world.now());
+        self.ending.postpone(world.now().since(Instant::ZERO));
+        for guest in &mut self.guests {
             if let Some(it) = guest.readiness.take() {
-                let local = self.wake_guest(guest);
+                let local = guest.wake(world);
                 guest.count_from(local, &it.program);
                 guest.health = Health::of(*it);
             }
         }
     }
+}
 
-    /// Lets a program step in this instant. Returns the time on its clock.
-    pub(super) fn wake_guest(&mut self, guest: &Guest) -> Instant {
-        let index = self.index_of(guest.node);
-        self.instant.ready.push(index);
-        self.slots[index].clock.now(self.now).monotonic
+impl Guest {
+    /// Lets the program step in this instant. Returns the time on its clock.
+    pub(super) fn wake(&self, world: &mut World) -> Instant {
+        let index = world.index_of(self.node);
+        world.wake(index);
+        world.slots[index].clock.now(world.now()).monotonic
     }
 }

@@ -5,15 +5,15 @@ use std::time::Duration;
 use trial_model::units::NodeId;
 use trial_programs::{SnapshotSink, StallFault, Stalls};
 
-use super::guest::Guest;
+use super::{Programs, guest::Guest};
 use crate::{
-    scenario::faults::preempt::{Preempt, StallPoint},
-    trace::names::RunNames,
-    world::{
-        World,
-        network::FaultId,
+    guests::{
+        ProgramOutcome,
         stall::{Stall, ThreadUsage},
     },
+    scenario::faults::preempt::{Preempt, StallPoint},
+    trace::names::RunNames,
+    world::{World, network::FaultId},
 };
 
 impl Guest {
@@ -31,34 +31,17 @@ impl Guest {
             )
         })
     }
-}
 
-impl World {
-    /// Begins a fault with its seed, or ends it.
-    pub(in crate::world) fn preempt(
-        &mut self,
-        node: NodeId,
-        id: FaultId,
-        fault: Option<Box<(Preempt, u64)>>,
-    ) {
-        let Some((machine, ..)) = self.programs.as_mut().and_then(|it| it.machine_of(node)) else { return };
-        let Some((it, seed)) = fault.map(|it| *it) else { return machine.stalls.end(id.0.into()) };
-        let only = it.only.map(|it| (it.site, it.instructions));
-        machine
-            .stalls
-            .begin(id.0.into(), StallFault { seed, length: it.by.nanos(), steps: it.steps().into(), only });
-    }
-
-    pub(super) fn record_stalls(&mut self, guest: &mut Guest) {
-        let (usage, seen) = (guest.thread_usage(), &mut self.of_programs.threads);
-        if !seen.iter().any(|it| (it.0, it.1) == (guest.node, usage)) {
-            seen.push((guest.node, usage, self.now));
+    pub(super) fn record_stalls(&mut self, world: &World, outcome: &mut ProgramOutcome) {
+        let (now, usage) = (world.now(), self.thread_usage());
+        if !outcome.threads.iter().any(|it| (it.0, it.1) == (self.node, usage)) {
+            outcome.threads.push((self.node, usage, now));
         }
-        for it in std::mem::take(&mut guest.machine.stalls.begun) {
-            guest.excuse_delay(self.now, Duration::from_nanos(it.longest_delay()));
-            self.of_programs.stalls.push(Stall {
-                program: self.names.node_name(guest.node),
-                at: self.now.0,
+        for it in std::mem::take(&mut self.machine.stalls.begun) {
+            self.excuse_delay(now, Duration::from_nanos(it.longest_delay()));
+            outcome.stalls.push(Stall {
+                program: world.names.node_name(self.node),
+                at: now.0,
                 length: it.length,
                 point: StallPoint { site: it.site, instructions: it.steps },
                 is_only: it.is_only,
@@ -66,11 +49,23 @@ impl World {
             });
         }
     }
+}
 
-    /// Gives `sink` a snapshot at each [`Stall`] that is the only one of its fault.
-    pub fn on_stall(&mut self, sink: &SnapshotSink) {
-        for guest in self.programs.iter_mut().flat_map(|it| &mut it.guests) {
-            guest.machine.stalls.sink = Some(sink.clone());
-        }
+impl Programs {
+    /// Begins a fault with its seed, or ends it.
+    pub(super) fn preempt(&mut self, node: NodeId, id: FaultId, fault: Option<&(Preempt, u64)>) {
+        let Some(Guest { machine, .. }) = self.guest(node) else { return };
+        let Some(&(ref it, seed)) = fault else { return machine.stalls.end(id.0.into()) };
+        let only = it.only.as_ref().map(|it| (it.site, it.instructions));
+        machine
+            .stalls
+            .begin(id.0.into(), StallFault { seed, length: it.by.nanos(), steps: it.steps().into(), only });
+    }
+}
+
+/// Gives `sink` a snapshot at each [`Stall`] that is the only one of its fault.
+pub fn on_stall(world: &mut World, sink: &SnapshotSink) {
+    for guest in world.guests::<Programs>().into_iter().flat_map(|it| &mut it.guests) {
+        guest.machine.stalls.sink = Some(sink.clone());
     }
 }

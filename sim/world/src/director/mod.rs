@@ -170,7 +170,7 @@ pub struct RequestFault {
 }
 
 /// How often the start of a stack and the recovery are checked.
-pub(super) const LOOK_EVERY: Duration = Duration::from_millis(100);
+pub const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// How often the recovery is checked in the overtime: see [`PhaseEnds::overtime`].
 const LOOK_IN_OVERTIME_EVERY: Duration = Duration::from_secs(1);
 /// How often producers without a result send again while the cluster has not settled.
@@ -195,7 +195,8 @@ pub struct PhaseEnds {
 /// Runs a scenario: decides what has to happen, and when.
 pub struct Director {
     plan: Plan,
-    pub(super) workload: Workload,
+    /// The commands for clients.
+    pub workload: Workload,
     view: ClusterView,
     built_in: BuiltInClients,
     phase: Phase,
@@ -208,7 +209,7 @@ pub struct Director {
     /// When the kubelets or the operators of pods have work.
     pub(super) pods_due: Instant,
     /// How long after the chaos phase the run has waited for servers that recover or restart.
-    pub(super) postponed: Duration,
+    pub postponed: Duration,
     audit_began: Option<Instant>,
     next_look: Option<Instant>,
     /// When producers without a result send again, if the cluster has not settled.
@@ -323,15 +324,7 @@ impl Director {
     }
 
     /// The programs have ended for good.
-    #[cfg_attr(
-        not(all(
-            feature = "wire",
-            target_os = "linux",
-            any(target_arch = "x86_64", target_arch = "aarch64")
-        )),
-        expect(dead_code, reason = "only programs wait")
-    )]
-    pub(super) fn let_audit_begin(&mut self) {
+    pub fn let_audit_begin(&mut self) {
         self.audit_waits = None;
     }
 
@@ -360,7 +353,7 @@ impl Director {
     }
 
     /// Whether the cluster was at rest when the checks were last asked.
-    pub(super) fn was_at_rest(&self) -> bool {
+    pub fn was_at_rest(&self) -> bool {
         self.at_rest
     }
 
@@ -528,7 +521,7 @@ impl Director {
     }
 
     /// From when the settle phase counts.
-    pub(super) fn settles_from(&self) -> Instant {
+    pub fn settles_from(&self) -> Instant {
         self.ends.chaos + self.postponed
     }
 

@@ -1,8 +1,4 @@
 //! Would another plan have done the same so far? It gets the recorded inputs of a trunk's plan, and must agree with it.
-#![cfg_attr(
-    not(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
-    allow(dead_code, reason = "only runs with real processes branch")
-)]
 
 use trial_model::{event::Event, time::Instant, units::NodeId};
 

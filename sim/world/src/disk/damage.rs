@@ -74,9 +74,10 @@ pub struct StoredBatch {
 }
 
 /// The files of a simulated disk, or of a real server.
-pub(crate) trait Damageable {
+pub trait Damageable {
     /// All files in the order of their names, with their lengths.
     fn lengths(&self) -> Vec<(FileName, u64)>;
+    /// All bytes of a file.
     fn content(&self, name: FileName) -> Bytes;
     /// Removes the file or the byte `at`, or flips a bit of that byte.
     fn spoil(&mut self, name: FileName, damage: Damage, at: u64, bit: u8);
@@ -121,7 +122,8 @@ impl Disk {
     }
 }
 
-pub(crate) fn damage_now(
+/// Damages a file at once. Returns `None` if there is no such file.
+pub fn damage_now(
     files: &mut impl Damageable,
     rng: &mut Rng,
     damage: Damage,
@@ -166,7 +168,7 @@ pub(crate) fn damage_now(
 }
 
 /// Removes the checkpoints that a broker cannot read, as its operator would.
-pub(crate) fn remove_unreadable(files: &mut impl Damageable) -> Vec<DamagedAt> {
+pub fn remove_unreadable(files: &mut impl Damageable) -> Vec<DamagedAt> {
     let mut removed = Vec::new();
     for (name, _) in files.lengths() {
         let is_checkpoint = is_a(&name, DamagedFile::Checkpoint) || is_a(&name, DamagedFile::LeaderEpochs);

@@ -25,11 +25,12 @@ use trial_model::{
     units::{NodeId, Ratio},
 };
 
-#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-pub(crate) use self::damage::{Damageable, damage_now, remove_unreadable};
 use self::files::{FileId, Files};
 pub use self::{
-    damage::{DamageDone, DamagedAt, DamagedLogs, FileDamage, whole_batches},
+    damage::{
+        DamageDone, Damageable, DamagedAt, DamagedLogs, FileDamage, damage_now, remove_unreadable,
+        whole_batches,
+    },
     fault::{DiskFault, OpKind, RotIn},
     several::Disks,
     usage::DiskUsage,

@@ -552,7 +552,7 @@ fn connection_id(from: NodeId, to: NodeId, channel: Channel, nth: u64) -> Connec
 }
 
 /// The node that has opened a connection.
-pub(crate) fn client_of(connection: ConnectionId) -> NodeId {
+pub fn client_of(connection: ConnectionId) -> NodeId {
     unpack(connection.0 >> 48)
 }
 

@@ -156,11 +156,7 @@ impl World {
             WorldEvent::PhaseBegan(Phase::Settle) => {
                 pods.calm_since = Some(now);
                 for rollout in std::mem::take(&mut pods.rollouts) {
-                    self.of_programs.notes.push(format!(
-                        "`{}` has not finished: {}",
-                        rollout.id,
-                        rollout.unfinished()
-                    ));
+                    self.notes.push(format!("`{}` has not finished: {}", rollout.id, rollout.unfinished()));
                     self.add_to_fault(&rollout.id, &rollout.unfinished(), true);
                 }
             }

@@ -2,7 +2,7 @@
 
 use trial_sim::{
     Run,
-    world::hang::{Hang, HangSymptom},
+    guests::hang::{Hang, HangSymptom},
 };
 
 use super::{Verdict, failure::paragraph, words::seconds};

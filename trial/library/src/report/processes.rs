@@ -38,7 +38,7 @@ pub struct ProgramsSummary {
     pub startup: Option<StackStartup>,
     /// The stalls of their threads.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub stalls: Vec<trial_sim::world::stall::Stall>,
+    pub stalls: Vec<trial_sim::guests::stall::Stall>,
 }
 
 /// The phase in which the programs start.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use trial_sim::world::stall::Stall;
+use trial_sim::guests::stall::Stall;
 
 use super::{
     failure::paragraph,

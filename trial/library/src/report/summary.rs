@@ -244,7 +244,7 @@ pub struct Summary {
     pub client_settings: trial_sim::judge::client::ClientSettings,
     /// The programs that hang, the surest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub hangs: Vec<trial_sim::world::hang::Hang>,
+    pub hangs: Vec<trial_sim::guests::hang::Hang>,
     /// The checks and requirements that are not judged. `outcomes` has the reasons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_judged: Vec<String>,

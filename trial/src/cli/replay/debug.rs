@@ -2,7 +2,7 @@
 
 use trial_debug::{Agent, Debuggee, Scout, Session};
 use trial_model::time::Instant;
-use trial_sim::world::visit::{AfterVisit, Point, Visit};
+use trial_sim::guests::visit::{AfterVisit, Point, Visit};
 
 use super::{
     Exit, Format, Launch, NextSteps, Output, Replay, Scenario, Summary, ci, coloured,

@@ -10,7 +10,7 @@ use std::{
 
 use trial_debug::{Report, Snapshot};
 use trial_model::time::Instant;
-use trial_sim::world::visit::{Point, Visit};
+use trial_sim::guests::visit::{Point, Visit};
 
 use super::{
     Summary,

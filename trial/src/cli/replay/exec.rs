@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 
 use trial_debug::Console;
-use trial_sim::world::visit::AfterVisit;
+use trial_sim::guests::visit::AfterVisit;
 
 use super::{
     Exit, Moment, Output, interrupt,

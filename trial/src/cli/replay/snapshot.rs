@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use trial_debug::{Report, Snapshot, SnapshotSink};
 use trial_library::report::hangs;
 use trial_model::{event::EventKind, time::Instant};
-use trial_sim::world::visit::{AfterVisit, Point};
+use trial_sim::guests::visit::{AfterVisit, Point};
 
 use super::{
     Exit, Format, Moment, Output, Summary, TRACE, event_snapshot, same_digest,

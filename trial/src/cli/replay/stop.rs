@@ -9,6 +9,7 @@ use std::{
 use trial_model::{event::Event, time::Instant, units::NodeId};
 use trial_sim::{
     Run,
+    guests::visit::{AfterVisit, Point, Visit},
     scenario::file::Actor,
     simulate::AllNodes,
     trace::{
@@ -16,7 +17,6 @@ use trial_sim::{
         names::{RunNames, VERIFY},
         world_event::WorldEvent,
     },
-    world::visit::{AfterVisit, Point, Visit},
 };
 
 use super::{Common, EngineName, Launch, Moment, Recording, Summary, comparison_text, same_digest, seconds};
@@ -140,8 +140,11 @@ impl<'a> Target<'a> {
         let callback = move |visit: &mut Visit<'_>| {
             locked(&shared).as_mut().map_or(AfterVisit::End, |state| visitor(state, visit))
         };
-        let (summary, run) =
-            launch.run_prepared(readers, None, Box::new(move |world| world.visit(node, Box::new(callback))));
+        let (summary, run) = launch.run_prepared(
+            readers,
+            None,
+            Box::new(move |world| trial_sim::guests::visit::visit(world, node, Box::new(callback))),
+        );
         let state = locked(&state).take().expect("only this function takes it");
         (state, summary, run)
     }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::event::Exchange;
-use trial_sim::{Run, world::contacts::RequestTimes};
+use trial_sim::{Run, guests::contacts::RequestTimes};
 
 use super::secs;
 use crate::scenario::Scenario;

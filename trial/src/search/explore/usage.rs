@@ -45,7 +45,7 @@ pub struct ProgramUsage {
     /// Whether it has retried without a backoff while the brokers restarted.
     pub retries_at_once: bool,
     /// Its threads.
-    pub threads: trial_sim::world::stall::ThreadUsage,
+    pub threads: trial_sim::guests::stall::ThreadUsage,
 }
 
 /// How a program uses one API.

@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use trial_model::time::Instant;
-use trial_sim::{Run, Scenario, scenario::faults::preempt::Preempt, world::stall::Stall};
+use trial_sim::{Run, Scenario, guests::stall::Stall, scenario::faults::preempt::Preempt};
 
 use super::{lab::Lab, mend};
 use crate::scenario::{

@@ -10,6 +10,7 @@ use trial_services::{
 };
 
 use crate::{
+    guests::{judging::ask_judge, programs::Programs},
     judge::{
         history::{History, SendOutcome, SentRecord},
         transactions::TransactionOutcome,
@@ -18,7 +19,7 @@ use crate::{
     scenario::{Scenario, arrival::Arrives},
     trace::names::RunNames,
     words::moment,
-    world::{World, programs::Programs},
+    world::World,
 };
 
 /// The inputs of each entry of the workload, by its name.
@@ -61,10 +62,10 @@ impl SentInputs {
     }
 }
 
-impl World {
-    pub(super) fn facts(&mut self, programs: &Programs, scenario: &Arc<Scenario>, seed: u64) -> Facts {
-        let registry = programs.services.registry().unwrap_or(&self.inputs.registry).clone();
-        let stubs = scenario.workload.iter().filter_map(|it| programs.services.served_by(it.name()));
+impl Programs {
+    pub(super) fn facts(&self, world: &mut World, scenario: &Arc<Scenario>, seed: u64) -> Facts {
+        let registry = self.services.registry().unwrap_or(&self.inputs.registry).clone();
+        let stubs = scenario.workload.iter().filter_map(|it| self.services.served_by(it.name()));
         let calls =
             stubs.flat_map(|(stub, all)| all.iter().map(move |it| (stub, it))).map(|(stub, it)| StubCall {
                 at: Instant(it.at),
@@ -78,29 +79,29 @@ impl World {
                 },
                 unreadable_coding: it.request.unreadable_coding().map(String::from),
             });
-        let inputs = self.sent_inputs(programs, scenario, seed);
-        let faults = self.director.faults().iter().filter(|it| !programs.has_missed(&it.id, it.at));
+        let inputs = self.sent_inputs(world, scenario, seed);
+        let faults = world.director.faults().iter().filter(|it| !self.has_missed(&it.id, it.at));
         Facts {
             scenario: scenario.clone(),
-            now: self.now,
-            ready: self.of_programs.ready.unwrap_or_default(),
+            now: world.now(),
+            ready: self.outcome.ready.unwrap_or_default(),
             inputs,
             calls: calls.collect(),
             faults: faults.cloned().collect(),
-            names: RunNames::clone(&self.names),
+            names: RunNames::clone(&world.names),
             registry,
         }
     }
 
-    pub(super) fn sent_inputs(&mut self, programs: &Programs, scenario: &Scenario, seed: u64) -> SentInputs {
+    pub(super) fn sent_inputs(&self, world: &mut World, scenario: &Scenario, seed: u64) -> SentInputs {
         let mut all = SentInputs::default();
         for client in scenario.clients() {
             let Some(generator) = self.inputs.of(client.actor).cloned() else { continue };
             let node = client.id;
-            let own: Vec<SentInput> = match programs.services.sent_by(&client.name) {
+            let own: Vec<SentInput> = match self.services.sent_by(&client.name) {
                 Some((_, requests)) => requests.iter().map(|it| of_request(node, it)).collect(),
-                None => self.observing.ask(move |it| {
-                    let Some(history) = it.judge.as_ref().map(|it| it.history()) else { return Vec::new() };
+                None => ask_judge(world, move |judge| {
+                    let history = judge.history();
                     let input = |(id, sent)| {
                         let ((outcome, response), key) = (outcome_of(history, sent), generator.key(seed, id));
                         SentInput {
@@ -115,7 +116,8 @@ impl World {
                     let mut own: Vec<_> = history.inputs_of(node).map(input).collect();
                     own.sort_by_key(|it| it.id);
                     own
-                }),
+                })
+                .unwrap_or_default(),
             };
             all.0.entry(scenario.workload[client.actor].name().into()).or_default().extend(own);
         }

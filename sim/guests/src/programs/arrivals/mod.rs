@@ -27,7 +27,7 @@ use trial_services::client::Outcome;
 use self::{content::Content, facts::Facts, reading::Reading, verdict::Examination, waiting::Wait};
 pub use self::{fetcher::Fetcher, waiting::LONG_WAIT};
 use super::Programs;
-use crate::{scenario::Scenario, world::World};
+use crate::{guests::judging::ask_judge, scenario::Scenario, world::World};
 
 /// The pause between two rounds doubles from the first of these up to the second.
 const PAUSES: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(40)];
@@ -92,10 +92,10 @@ impl Arrivals {
 
     /// Goes on. Returns whether the verdict is made.
     pub fn advance(&mut self, world: &mut World, programs: &mut Programs) -> bool {
-        if self.scenario.arrives().is_empty() && world.of_programs.arrivals.followed.is_none() {
+        if self.scenario.arrives().is_empty() && programs.outcome.arrivals.followed.is_none() {
             return true;
         }
-        let now = world.now;
+        let now = world.now();
         if self.waits.is_empty() {
             self.waits = self.scenario.arrives().iter().map(|it| Wait::of(it, now, self.quiet)).collect();
         }
@@ -108,16 +108,16 @@ impl Arrivals {
             self.pause = (self.pause * 2).min(PAUSES[1]);
             return false;
         }
-        let (waits, followed) = (std::mem::take(&mut self.waits), world.of_programs.arrivals.followed.take());
-        world.of_programs.arrivals =
+        let (waits, followed) = (std::mem::take(&mut self.waits), programs.outcome.arrivals.followed.take());
+        programs.outcome.arrivals =
             examine(world, &seen, move |it| it.outcome(&waits, followed)).unwrap_or_default();
         true
     }
 
     /// `None` until a round is complete.
     fn read(&mut self, world: &mut World, programs: &mut Programs) -> Option<Snapshot> {
-        if self.round.is_none() && world.now >= self.next_round {
-            let inputs = world.sent_inputs(programs, &self.scenario, self.seed);
+        if self.round.is_none() && world.now() >= self.next_round {
+            let inputs = programs.sent_inputs(world, &self.scenario, self.seed);
             self.round = Some(Round {
                 due: inputs.all().filter(|it| it.outcome == Outcome::Accepted).map(|it| it.id).collect(),
                 readings: self
@@ -131,7 +131,7 @@ impl Arrivals {
         let is_complete =
             |round: &mut Round| round.readings.iter_mut().flatten().all(|it| it.advance(world, programs));
         let Round { due, readings } = self.round.take_if(is_complete)?;
-        let mut facts = world.facts(programs, &self.scenario, self.seed);
+        let mut facts = programs.facts(world, &self.scenario, self.seed);
         let accepted = facts.inputs.0.values_mut().flatten().filter(|it| it.outcome == Outcome::Accepted);
         accepted.filter(|it| !due.contains(&it.id)).for_each(|it| it.outcome = Outcome::Open);
         let content = |(reading, before): (Reading, &Option<Reading>)| Content {
@@ -152,7 +152,5 @@ fn examine<T: Send + 'static>(
     question: impl FnOnce(&Examination<'_>) -> T + Send + 'static,
 ) -> Option<T> {
     let seen = seen.clone();
-    world
-        .observing
-        .ask(move |it| Some(question(&Examination::new(it.judge.as_ref()?, &seen.facts, &seen.contents)?)))
+    ask_judge(world, move |judge| Some(question(&Examination::new(judge, &seen.facts, &seen.contents)?)))?
 }

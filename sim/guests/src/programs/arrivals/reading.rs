@@ -16,6 +16,7 @@ use super::{
     content::{Content, undecoded},
 };
 use crate::{
+    guests::programs::Programs,
     judge::programs::how_it_ends,
     scenario::{
         arrival::{Arrives, Destination},
@@ -23,7 +24,7 @@ use crate::{
         values::Span,
     },
     trace::names::VERIFY,
-    world::{Life, World, programs::Programs},
+    world::{Life, World},
 };
 
 /// No client gets this far.
@@ -86,7 +87,9 @@ impl Reading {
         for state in [before, self.state] {
             if let ReadingState::Executing(place, ..) | ReadingState::Fetching(place) = state {
                 let index = world.index_of(programs.guests[place].node);
-                world.instant.ready.extend((world.slots[index].life == Life::Up).then_some(index));
+                if world.slots[index].life == Life::Up {
+                    world.wake(index);
+                }
             }
         }
         matches!(self.state, ReadingState::Done)
@@ -100,7 +103,7 @@ impl Reading {
                     self.lacks_file();
                 }
                 Some(output) => self.content = content_of(&output)?,
-                None if world.now < until => return Ok(self.state),
+                None if world.now() < until => return Ok(self.state),
                 None => {
                     programs.guests[place].machine.kill_exec(id);
                     return Err(format!("it has not ended after {}", Span(Verify::PATIENCE)));
@@ -108,7 +111,7 @@ impl Reading {
             },
             ReadingState::Fetching(place) => {
                 let guest = &mut programs.guests[place];
-                guest.fetcher.iter_mut().for_each(|it| it.advance(world.now, &mut guest.machine));
+                guest.fetcher.iter_mut().for_each(|it| it.advance(world.now(), &mut guest.machine));
                 let Some(fetcher) = guest.fetcher.take_if(|it| it.is_done()) else { return Ok(self.state) };
                 fetcher.results.into_iter().enumerate().try_for_each(|(nth, it)| self.take(nth, &it?))?;
             }
@@ -137,7 +140,7 @@ impl Reading {
             };
             let id = programs.guests[place].exec(&mut programs.stage, &run)?;
             programs.guests[place].write_keys();
-            return Ok(ReadingState::Executing(place, id, world.now + Verify::PATIENCE));
+            return Ok(ReadingState::Executing(place, id, world.now() + Verify::PATIENCE));
         }
         let Some(url) = &self.entry.url else { return Ok(ReadingState::Done) };
         let urls = self.lookups.iter().map(|it| &it.url).chain(self.lookups.is_empty().then_some(url));

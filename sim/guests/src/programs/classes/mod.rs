@@ -18,25 +18,33 @@ use std::{io, path::PathBuf};
 use trial_programs::Stage;
 
 use self::{cache::Cache, command::JavaCommand};
-use crate::scenario::{Scenario, file::Program, results};
+use crate::{
+    guests::WarmUpWorld,
+    scenario::{Scenario, file::Program, results},
+};
 
 /// Makes the class archives of a scenario, so that no run of a campaign spends its time limit on them. `tell` gets a
 /// sentence before each long step. Errors are left to the runs.
-pub fn prepare_programs(scenario: &Scenario, tell: &mut dyn FnMut(&str)) {
+pub fn prepare_programs(scenario: &Scenario, build: WarmUpWorld, tell: &mut dyn FnMut(&str)) {
     for program in scenario.programs().cloned().chain(scenario.verify.iter().map(|it| it.program())) {
         if let Some(java) = JavaCommand::of(&program, scenario)
             && let Ok(mut stage) = Stage::new(&scenario.real_folder(), &[])
         {
             results::paths().for_each(|it| stage.hide(&it));
-            let _ = archive(&java, scenario, &stage, tell);
+            let _ = archive(&java, scenario, &stage, build, tell);
         }
     }
 }
 
 /// Adds an archive to the command, if it is a JVM that can use one. Fails with a sentence.
-pub fn share_classes(program: &mut Program, scenario: &Scenario, stage: &mut Stage) -> Result<(), String> {
+pub fn share_classes(
+    program: &mut Program,
+    scenario: &Scenario,
+    stage: &mut Stage,
+    build: WarmUpWorld,
+) -> Result<(), String> {
     let Some(java) = JavaCommand::of(program, scenario) else { return Ok(()) };
-    let archive = archive(&java, scenario, stage, &mut |_| ()).map_err(|error| {
+    let archive = archive(&java, scenario, stage, build, &mut |_| ()).map_err(|error| {
         format!(
             "the class archive of {} cannot be made: {error}; `java -Xshare:auto` needs none",
             program.name
@@ -54,6 +62,7 @@ fn archive(
     java: &JavaCommand,
     scenario: &Scenario,
     stage: &Stage,
+    build: WarmUpWorld,
     tell: &mut dyn FnMut(&str),
 ) -> io::Result<Option<PathBuf>> {
     let (cache, folder) = (Cache::open(stage)?, scenario.real_folder().canonicalize()?);
@@ -61,7 +70,11 @@ fn archive(
     about["folder"] = folder.to_string_lossy().into();
     let training = cache.training(&format!("{about} {:?}", java.executables()), || {
         tell(&format!("{} runs once, so that its JVM starts faster from now on", java.program.name));
-        training::run(java, &Scenario { folder: scenario.folder.clone(), ..serde_json::from_value(about)? })
+        training::run(
+            java,
+            &Scenario { folder: scenario.folder.clone(), ..serde_json::from_value(about)? },
+            build,
+        )
     })?;
     if training.classes.is_empty() {
         return Ok(None);

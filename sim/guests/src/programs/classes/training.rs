@@ -11,10 +11,11 @@ use trial_model::time::Instant;
 
 use super::command::JavaCommand;
 use crate::{
-    run::Options,
+    guests::{
+        WarmUpWorld,
+        programs::{Programs, add_programs},
+    },
     scenario::{Scenario, readiness::RestartPolicy},
-    simulate::build,
-    trace::names::SharedNames,
     world::engine,
 };
 
@@ -59,19 +60,17 @@ pub fn scenario(java: &JavaCommand, users: &Scenario) -> Value {
     })
 }
 
-pub fn run(java: &JavaCommand, scenario: &Scenario) -> io::Result<Training> {
-    let until = Some(Instant::ZERO + scenario.phases.chaos.0);
-    let options = &mut Options { until, unjudged: true, ..Options::default() };
-    let mut world = build(scenario, 1, options, &SharedNames::default());
-    world.add_programs(scenario, 1, None);
+pub fn run(java: &JavaCommand, scenario: &Scenario, build: WarmUpWorld) -> io::Result<Training> {
+    let mut world = build(scenario, Instant::ZERO + scenario.phases.chaos.0);
+    add_programs(&mut world, scenario, 1, &Default::default(), None, build);
     world
-        .programs
-        .iter_mut()
+        .guests::<Programs>()
+        .into_iter()
         .flat_map(|it| &mut it.guests)
         .for_each(|it| it.restarts.policy = RestartPolicy::No);
     engine::direct::run(&mut world);
-    let programs = world.programs.take();
-    let trouble = world.finish(false).programs.trouble.map(|it| it.1);
+    let programs = world.take_guests::<Programs>();
+    let trouble = world.take_trouble().map(|it| it.1);
     let Some(programs) = programs.filter(|it| !it.guests[0].has_host_failed) else {
         return Err(io::Error::other(trouble.unwrap_or_default()));
     };

@@ -11,10 +11,11 @@ use trial_model::{
 use super::NewInput;
 use crate::{
     check::{Finding, Label, NotJudged, Reason, Violation},
+    guests::{ProgramOutcome, programs::guest::Guest},
     judge::programs::how_it_ends,
     trace::names::VERIFY,
     words::{brief, grouped, moment},
-    world::{Life, World, programs::guest::Guest},
+    world::{Life, World},
 };
 
 /// A process has left the loop when it has lived half as long again as the one before, and this much more.
@@ -69,60 +70,59 @@ impl CrashLoop {
     }
 }
 
-impl World {
-    /// Returns whether a program without a probe has yet to leave a crash loop. One that stays dead is left to
-    /// `programs_do_not_fail`.
-    pub(super) fn awaits_crash_loops(
-        &mut self,
-        guests: &mut [Guest],
-        new_input: &NewInput,
-        ends_soon: bool,
-    ) -> bool {
-        let (Some(progress), mut awaits) = (&new_input.progress, false) else { return false };
-        for guest in guests.iter_mut().filter(|it| it.node != VERIFY && !new_input.jobs.contains(&it.node)) {
-            let Some(series) = guest.crash_loop.series else { continue };
-            let is_up = self.slots[self.index_of(guest.node)].life == Life::Up && !guest.is_done();
-            let is_running = guest.machine.is_running();
-            let has_lasted = is_running && self.now.since(guest.crash_loop.started) >= series.ends_after;
-            if guest.crash_loop.is_reported || guest.health.is_some() || !is_up || has_lasted {
-                continue;
-            }
-            let late = self.now.since(progress.healed).checked_sub(new_input.patience);
-            if late.is_none_or(|by| is_running && by < STABLE) {
-                awaits = true;
-                continue;
-            }
-            guest.crash_loop.is_reported = true;
-            let name = self.names.node_name(guest.node);
-            let refusal = series.refused_by.map_or(String::new(), |peer| {
-                format!(" after {} has refused its connection", self.names.node_name(peer))
-            });
-            let headline = format!(
-                "{name} stays in a crash loop: {} exits since {}. It {}{refusal}",
-                grouped(series.count),
-                moment(series.first.0),
-                how_it_ends(series.status)
-            );
-            let doubt = match progress.has_settled {
-                true => ends_soon.then_some("it may need a program that `until` has ended"),
-                false => Some("the cluster has not recovered either"),
-            };
-            if let Some(doubt) = doubt {
-                let why = format!("{headline}, but {doubt}");
-                self.of_programs.recovery_not_judged = Some(NotJudged::new(Reason::Undecided, &why));
-                continue;
-            }
-            let waited = brief(new_input.patience.as_nanos() as u64);
-            let violation = Violation::new(Finding::ServiceStaysBroken, headline)
-                .by(Some(guest.node))
-                .line(Label::Waited, format!("{waited} after the faults and the cluster's recovery"));
-            let violation = Violation { at: self.now, ..violation };
-            self.of_programs.unrecovered.push(violation.identified(
-                &name,
-                &format!("{name} crash loop"),
-                name.as_str().into(),
-            ));
+/// Returns whether a program without a probe has yet to leave a crash loop. One that stays dead is left to
+/// `programs_do_not_fail`.
+pub(super) fn awaits_crash_loops(
+    world: &World,
+    outcome: &mut ProgramOutcome,
+    guests: &mut [Guest],
+    new_input: &NewInput,
+    ends_soon: bool,
+) -> bool {
+    let (Some(progress), mut awaits) = (&new_input.progress, false) else { return false };
+    for guest in guests.iter_mut().filter(|it| it.node != VERIFY && !new_input.jobs.contains(&it.node)) {
+        let Some(series) = guest.crash_loop.series else { continue };
+        let is_up = world.slots[world.index_of(guest.node)].life == Life::Up && !guest.is_done();
+        let is_running = guest.machine.is_running();
+        let has_lasted = is_running && world.now().since(guest.crash_loop.started) >= series.ends_after;
+        if guest.crash_loop.is_reported || guest.health.is_some() || !is_up || has_lasted {
+            continue;
         }
-        awaits
+        let late = world.now().since(progress.healed).checked_sub(new_input.patience);
+        if late.is_none_or(|by| is_running && by < STABLE) {
+            awaits = true;
+            continue;
+        }
+        guest.crash_loop.is_reported = true;
+        let name = world.names.node_name(guest.node);
+        let refusal = series.refused_by.map_or(String::new(), |peer| {
+            format!(" after {} has refused its connection", world.names.node_name(peer))
+        });
+        let headline = format!(
+            "{name} stays in a crash loop: {} exits since {}. It {}{refusal}",
+            grouped(series.count),
+            moment(series.first.0),
+            how_it_ends(series.status)
+        );
+        let doubt = match progress.has_settled {
+            true => ends_soon.then_some("it may need a program that `until` has ended"),
+            false => Some("the cluster has not recovered either"),
+        };
+        if let Some(doubt) = doubt {
+            let why = format!("{headline}, but {doubt}");
+            outcome.recovery_not_judged = Some(NotJudged::new(Reason::Undecided, &why));
+            continue;
+        }
+        let waited = brief(new_input.patience.as_nanos() as u64);
+        let violation = Violation::new(Finding::ServiceStaysBroken, headline)
+            .by(Some(guest.node))
+            .line(Label::Waited, format!("{waited} after the faults and the cluster's recovery"));
+        let violation = Violation { at: world.now(), ..violation };
+        outcome.unrecovered.push(violation.identified(
+            &name,
+            &format!("{name} crash loop"),
+            name.as_str().into(),
+        ));
     }
+    awaits
 }

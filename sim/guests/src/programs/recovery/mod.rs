@@ -24,12 +24,13 @@ pub use self::{crash_loops::CrashLoop, health::Health, topics::UsedTopics};
 use self::{outages::Outages, topics::consumers_of, verdict::ServiceVerdict};
 use super::{Programs, services::LoadClient};
 use crate::{
+    guests::ProgramOutcome,
     scenario::{
         Scenario,
         file::{Actor, Requirement},
     },
     trace::names::VERIFY,
-    world::{Life, ProgramOutcome, World},
+    world::{Life, World},
 };
 
 /// How long a service may take to recover once the cluster has, unless `time_to_recover` allows more. It is the longest
@@ -167,15 +168,15 @@ impl LoadRecovery {
     }
 }
 
-impl World {
+impl Programs {
     /// Goes on with the new input. Returns whether there is more. Called at each look of the settle phase.
-    pub(super) fn sends_new_input(&mut self, programs: &mut Programs) -> bool {
-        let (now, Programs { new_input, guests, services, ending, .. }) = (self.now, &mut *programs);
+    pub(super) fn sends_new_input(&mut self, world: &mut World) -> bool {
+        let (now, Programs { new_input, guests, services, ending, outcome, .. }) = (world.now(), &mut *self);
         if new_input.progress.as_ref().is_some_and(|it| it.is_over) {
             return false;
         }
-        let ready = self.director.stack_ready().unwrap_or_default();
-        let of_faults = self.director.faults().iter().find(|it| it.hit).map(|it| it.at);
+        let ready = world.director.stack_ready().unwrap_or_default();
+        let of_faults = world.director.faults().iter().find(|it| it.hit).map(|it| it.at);
         let of_stubs = services.first_stub_fault();
         let first_fault = of_faults.into_iter().chain(of_stubs).min();
         let ends_soon = new_input.latest_until.is_some_and(|until| until >= services.chaos.0);
@@ -186,7 +187,7 @@ impl World {
             has_records: first_fault.is_some(),
             is_over: false,
         });
-        let settles = !progress.has_settled && self.director.was_at_rest();
+        let settles = !progress.has_settled && world.director.was_at_rest();
         let awaiting = guests.iter_mut().map(|guest| guest.awaits_timeout(now)).filter(|it| *it).count();
         if settles || awaiting > 0 {
             (progress.healed, progress.has_settled) =
@@ -194,7 +195,7 @@ impl World {
         }
         if progress.has_records && (progress.has_settled || now.since(progress.began) >= RECORDS_WAIT) {
             // A consumer may end by itself when its input does. The records have not needed one that a living one has overtaken.
-            let fed = new_input.fed_topics.iter().filter_map(|it| self.names.topic_named(it));
+            let fed = new_input.fed_topics.iter().filter_map(|it| world.names.topic_named(it));
             let mut consumers = consumers_of(fed.collect(), guests);
             consumers.retain(|it| it.node != VERIFY && !new_input.jobs.contains(&it.node));
             let has_ended = consumers.iter().filter(|it| it.has_finished()).any(|ended| {
@@ -206,14 +207,12 @@ impl World {
                 .then_some("a program has an `until`")
                 .or(has_ended.then_some("a consumer has ended"));
             let note = why.filter(|_| !new_input.fed_topics.is_empty());
-            self.of_programs
-                .notes
-                .extend(note.map(|why| format!("no new records follow the faults, because {why}")));
-            progress.has_records = why.is_none() && self.director.send_new_input(now, &self.names);
+            outcome.notes.extend(note.map(|why| format!("no new records follow the faults, because {why}")));
+            progress.has_records = why.is_none() && world.director.send_new_input(now, &world.names);
         }
         for it in new_input.loads.iter_mut().filter(|it| it.end.is_none()) {
-            let (index, Some(load)) = (self.index_of(it.node), services.load(it.node)) else { continue };
-            if self.slots[index].life != Life::Up {
+            let (index, Some(load)) = (world.index_of(it.node), services.load(it.node)) else { continue };
+            if world.slots[index].life != Life::Up {
                 it.end = Some(TestEnd::ClientDown);
                 continue;
             }
@@ -224,7 +223,7 @@ impl World {
                 let sent = &load.client.sent;
                 let faults_began = first_fault.unwrap_or(Instant::FOREVER).0;
                 let ends =
-                    self.director.faults().iter().filter(|it| it.hit).map(|it| it.ended.unwrap_or(it.at));
+                    world.director.faults().iter().filter(|it| it.hit).map(|it| it.ended.unwrap_or(it.at));
                 let faults_ended = ends.max().filter(|_| of_stubs.is_none()).unwrap_or(now).0;
                 let test = RecoveryTest::new(sent, faults_began..faults_ended, load.client.instance_count());
                 let has_worked = sent.iter().any(|request| request.result() == ServiceResult::Accepted);
@@ -239,31 +238,33 @@ impl World {
             }
             if it.advance(load, progress, now, ready) {
                 load.send_new_request(now);
-                self.instant.ready.push(index);
+                world.wake(index);
             }
         }
         let has_input = progress.has_records || new_input.loads.iter().any(|it| it.end.is_none());
-        let awaits_probes = self.awaits_probes(guests, new_input, ends_soon, first_fault.is_some());
-        let awaits_loops = first_fault.is_some() && self.awaits_crash_loops(guests, new_input, ends_soon);
+        let awaits_probes =
+            health::awaits_probes(world, outcome, guests, new_input, ends_soon, first_fault.is_some());
+        let awaits_loops = first_fault.is_some()
+            && crash_loops::awaits_crash_loops(world, outcome, guests, new_input, ends_soon);
         if !awaits_probes && !awaits_loops && !has_input {
             new_input.progress.iter_mut().for_each(|it| it.is_over = true);
             guests.iter_mut().for_each(|it| it.health = None);
-            self.judge_recovery(programs);
+            self.judge_recovery(world);
             return false;
         }
         ending.await_input(now);
         true
     }
 
-    fn judge_recovery(&mut self, programs: &mut Programs) {
-        let mut loads = std::mem::take(&mut programs.new_input.loads);
-        let Some(outages) = (!loads.is_empty()).then(|| Outages::of(self, programs)).flatten() else {
+    fn judge_recovery(&mut self, world: &mut World) {
+        let mut loads = std::mem::take(&mut self.new_input.loads);
+        let Some(outages) = (!loads.is_empty()).then(|| Outages::of(world, self)).flatten() else {
             return;
         };
         for it in &mut loads {
-            let Some(load) = programs.services.load(it.node) else { continue };
-            it.verdict = ServiceVerdict::of(it, &load.client.sent, &outages, self);
+            let Some(load) = self.services.load(it.node) else { continue };
+            it.verdict = ServiceVerdict::of(it, &load.client.sent, &outages, world);
         }
-        programs.new_input.loads = loads;
+        self.new_input.loads = loads;
     }
 }

@@ -9,10 +9,11 @@ use trial_services::{
 };
 
 use crate::{
+    guests::{judging::ask_judge, programs::Programs},
     judge::served::RecoveryTime,
     run::FaultRecord,
     trace::world_event::WorldEvent,
-    world::{World, programs::Programs},
+    world::World,
 };
 
 /// With these a working service says that a token has expired, or that the money or the stock is used up.
@@ -45,12 +46,12 @@ impl Outages {
         let faults =
             world.director.faults().iter().filter(|it| it.hit && !programs.has_missed(&it.id, it.at));
         let faults: Vec<FaultRecord> = faults.cloned().collect();
-        let mut all: Vec<Outage> = world.observing.ask(move |observers| {
-            let events = &observers.judge.as_ref()?.journal.as_ref()?.world;
+        let mut all: Vec<Outage> = ask_judge(world, move |judge| {
+            let events = &judge.journal.as_ref()?.world;
             let outage =
                 |fault: FaultRecord| Outage { at: fault.at, until: end_of(&fault, events), what: fault.what };
             Some(faults.into_iter().map(outage).collect())
-        })?;
+        })??;
         if let Some((at, ready)) = programs.services.first_stub_fault().zip(world.director.stack_ready()) {
             let what = "stubs fail or are slow at random".into();
             let place = all.partition_point(|it| it.at < at);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::units::{Offset, TopicId, TopicPartition};
 
-use crate::{judge::wire::WireFact, trace::names::RunNames, world::programs::guest::Guest};
+use crate::{guests::programs::guest::Guest, judge::wire::WireFact, trace::names::RunNames};
 
 /// The topics whose records a program has got or sent, in all its lives.
 #[derive(Default)]

@@ -12,9 +12,10 @@ use super::{
 };
 use crate::{
     check::{Finding, Label, Need, NotJudged, Reason, Violation},
+    guests::ProgramOutcome,
     judge::served::RecoveryTime,
     words::{brief, grouped, moment},
-    world::{ProgramOutcome, World},
+    world::World,
 };
 
 /// A report names this many faults.
@@ -200,6 +201,6 @@ fn violation(load: &LoadRecovery, breakdown: &Breakdown<'_>, outages: &Outages, 
         "{} after the faults and the cluster's recovery. If {service} may take longer, require `time_to_recover` with that `max`",
         brief(load.patience.as_nanos() as u64)
     );
-    let violation = Violation { at: world.now, ..violation.line(Label::Waited, waited) };
+    let violation = Violation { at: world.now(), ..violation.line(Label::Waited, waited) };
     violation.identified(service, &format!("{service} {}", last.status_text()), service.into())
 }

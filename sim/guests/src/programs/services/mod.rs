@@ -29,11 +29,11 @@ use self::{
 };
 use super::addresses::Addresses;
 use crate::{
+    guests::{ProgramOutcome, inputs::Inputs},
     scenario::{Scenario, file::Actor, values::Span},
     trace::InputKind,
     world::{
-        NodeIndex, ProgramOutcome, World,
-        inputs::Inputs,
+        NodeIndex, World,
         network::{Arrival, Network, Segment, StreamEnd},
     },
 };
@@ -168,6 +168,33 @@ impl Services {
         load.begin_burst(now, factor)
     }
 
+    pub(super) fn step(&mut self, world: &mut World, index: NodeIndex) {
+        let (node, now, mut effects) = (world.slots[index].id, world.now(), Effects::new());
+        let chaos = world.director.stack_ready().map_or(now..now, |ready| ready..ready + self.chaos.0);
+        let pace = world.director.workload.pace_of(node);
+        let Some(service) = self.of(node) else { return };
+        let local = world.slots[index].clock.now(now).monotonic;
+        let on_own_clock = |due: Instant| local + due.max(now).since(now);
+        while !world.has_ended()
+            && let Some((clock, input)) = world.take_input(index, || service.deadline().map(on_own_clock))
+        {
+            let kind = InputKind::from(&input);
+            world.note_input(index, &input);
+            let (chaos, network) = (chaos.clone(), &mut world.network);
+            let result = service.step(
+                input,
+                &mut ServiceStep { node, now, clock, chaos, pace, network, effects: &mut effects },
+            );
+            let halts = effects.halt.is_some();
+            world.guest_stepped(index, kind, &mut effects);
+            world.perform(index, &mut effects);
+            result.err().into_iter().for_each(|why| world.give_up_programs(None, why));
+            if halts {
+                return self.crash(now, node);
+            }
+        }
+    }
+
     /// Does the work of the kernel, which goes on while the service is paused.
     pub fn arrive(&mut self, now: Instant, arrival: Arrival, network: &mut Network) {
         let Arrival { to: node, from: peer, end, .. } = arrival;
@@ -250,34 +277,5 @@ impl Service {
 
     fn lose(&mut self, from: NodeId, end: StreamEnd, why: DisconnectReason) {
         self.unread.push(Arrival { to: self.node, from, end, segment: Segment::Ends(why) });
-    }
-}
-
-impl World {
-    pub(super) fn step_service(&mut self, services: &mut Services, index: NodeIndex) {
-        let (node, now, mut effects) = (self.slots[index].id, self.now, Effects::new());
-        let chaos = self.director.stack_ready().map_or(now..now, |ready| ready..ready + services.chaos.0);
-        let pace = self.director.workload.pace_of(node);
-        let Some(service) = services.of(node) else { return };
-        let local = self.slots[index].clock.now(now).monotonic;
-        let on_own_clock = |due: Instant| local + due.max(now).since(now);
-        while !self.ended
-            && let Some((clock, input)) = self.take_input(index, || service.deadline().map(on_own_clock))
-        {
-            let kind = InputKind::from(&input);
-            self.note_input(index, &input);
-            let (chaos, network) = (chaos.clone(), &mut self.network);
-            let result = service.step(
-                input,
-                &mut ServiceStep { node, now, clock, chaos, pace, network, effects: &mut effects },
-            );
-            let halts = effects.halt.is_some();
-            self.record_step(index, kind, &mut effects, None);
-            self.perform(index, &mut effects);
-            result.err().into_iter().for_each(|why| self.give_up_programs(None, why));
-            if halts {
-                return services.crash(now, node);
-            }
-        }
     }
 }

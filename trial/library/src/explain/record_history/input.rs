@@ -17,7 +17,12 @@ impl RecordHistory {
         options: Options,
     ) -> (Run, Result<RecordHistory, String>) {
         let id = id.to_string();
-        let mut run = simulate_prepared(scenario, seed, options, Box::new(|world| world.follow_input(id)));
+        let mut run = simulate_prepared(
+            scenario,
+            seed,
+            options,
+            Box::new(|world| trial_sim::guests::follow_input(world, id)),
+        );
         let why = match scenario.senders().next().filter(|_| scenario.starts_commands()) {
             Some(_) => "this run ends before its programs are idle, so no id is followed; try --record",
             None => {

@@ -1,0 +1,57 @@
+//! The user's own programs and Apache Kafka's servers, as nodes of the simulated world.
+//!
+//! Both implement the world's trait `Guests`. A run calls `add_inputs`, `add_programs` and `add_kafka` before its first
+//! instant, and `finish` after its last.
+//!
+//! - `inputs`: the samples and templates that clients send.
+//! - `programs`: the user's own programs.
+//! - `kafka`: Apache Kafka's own servers.
+//! - `machines`: what a run asks of both.
+//! - `unavailable`: takes their place where they cannot run.
+//! - `judging`: what they ask and tell the judge.
+//! - `visit`: stops the world, for a look into the machine of a program or a server.
+//! - `outcome`: what a run knows of them at its end.
+//! - `contacts`: the names and services that a program has used.
+//! - `hang`: a moment at which a program hangs.
+//! - `stall`: a stall of one of its threads.
+//! - `unready`: a program that never gets ready.
+
+#[cfg(feature = "wire")]
+pub mod inputs;
+#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod programs;
+#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod kafka;
+#[cfg_attr(
+    not(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
+    path = "unavailable.rs"
+)]
+mod machines;
+#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod judging;
+#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+pub mod visit;
+mod outcome;
+pub mod contacts;
+pub mod hang;
+pub mod stall;
+pub mod unready;
+
+use trial_model::time::Instant;
+
+#[cfg(feature = "wire")]
+pub use self::inputs::{Inputs, add_inputs};
+pub use self::{machines::*, outcome::ProgramOutcome};
+use crate::{scenario::Scenario, world::World};
+
+/// Builds the world of a short run that fills a cache: with seed 1, without a judge or guests, and ending at an instant.
+pub type WarmUpWorld = fn(&Scenario, Instant) -> World;
+
+/// Ends all guests of a world whose run is over, and returns what is known of them.
+pub fn finish(world: &mut World, inputs: &Inputs) -> ProgramOutcome {
+    let mut outcome = machines::finish_machines(world);
+    outcome.notes.splice(0..0, world.take_notes());
+    outcome.trouble = world.take_trouble();
+    inputs.report(&mut outcome);
+    outcome
+}
