@@ -1,4 +1,4 @@
-//! Reads the user's files, within limits. `docs/guides/import.md` states them.
+//! Reads the user's files, within limits. `docs/reference/import.md` states them.
 
 use std::{
     cell::Cell,

@@ -51,8 +51,8 @@ fn the_newest_format_of_data_directories_is_the_one_that_is_written() {
     let changelog = with_number(&page("CHANGELOG.md"), "; older builds then reject them", format);
     assert_committed(&root().join("CHANGELOG.md"), &changelog);
     assert!(
-        page("docs/guides/clients.md").contains(&format!("\n| {format} | ")),
-        "docs/guides/clients.md must describe format {format}"
+        page("docs/reference/serve.md").contains(&format!("\n| {format} | ")),
+        "docs/reference/serve.md must describe format {format}"
     );
 }
 

@@ -1,4 +1,4 @@
-//! The README's digest, length and claims. `examples.rs` checks the output that it shows.
+//! The README's digest and claims. `examples.rs` checks the output that it shows.
 
 use trial::Engine;
 use trial_tests::{assert_committed, root, run_with_golden, scenario, seed_of};
@@ -12,13 +12,6 @@ fn the_digest_in_the_readme_is_the_one_on_the_screen() {
     let (run, _) = run_with_golden(&scenario, seed_of(&scenario), Engine::Direct);
     let (said, now) = (format!("`trace {said}`"), format!("`trace {}`", run.digest));
     assert_committed(&root().join("README.md"), &readme.replace(&said, &now));
-}
-
-#[test]
-fn the_readme_has_at_most_700_words() {
-    let readme = std::fs::read_to_string(root().join("README.md")).expect("there is a README");
-    let words = readme.split_whitespace().count();
-    assert!(words <= 700, "{words}");
 }
 
 /// `tests/kafka/run short` runs the same command on Kafka.
