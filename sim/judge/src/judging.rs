@@ -262,7 +262,7 @@ impl Judge {
                 return;
             }
         }
-        self.accounts.event(at, node, event, &self.history);
+        self.accounts.event(at, node, event, &self.cluster, &self.history);
         match event {
             Event::ProduceAnswered { partition, acks: Acks::None, error: Some(error), .. } => {
                 *self.history.refusals.entry((*partition, *error)).or_default() += 1;
@@ -294,7 +294,7 @@ impl Judge {
         self.cluster.world(at, event);
         self.history.world(at, event);
         self.history.programs.exits.world(&self.setup, at, event);
-        self.accounts.world(at, event);
+        self.accounts.world(at, event, &self.cluster);
         self.client_watch.world(Scene::new(at, NodeId(0), &self.cluster, &self.history, &self.setup), event);
         self.ask(|check, scene, found| check.world(scene, event, found));
     }

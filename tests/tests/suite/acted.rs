@@ -62,7 +62,7 @@ fn run(all: &Value) -> (Scenario, Run) {
 fn assert_told(all: &Value, text: &str) {
     let (scenario, run) = run(all);
     let summary = Summary::of(&scenario, &run, &Circumstances::default());
-    let story = Story::new().0.text(&scenario, &Ending::from(&summary), 20);
+    let story = Story::new(&scenario).0.text(&scenario, &Ending::from(&summary), 20);
     for told in [human::verdict(&summary, &scenario, None, ""), story] {
         assert!(told.split_whitespace().collect::<Vec<_>>().join(" ").contains(text), "{told}");
     }

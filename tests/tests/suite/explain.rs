@@ -234,7 +234,7 @@ fn a_state_includes_the_events_up_to_its_moment() {
     let well = scenario("museum/truncate-to-local-hw");
     let (run, record) = recorded(&well, seed_of(&well), None);
     let value = |moment| {
-        let facts = State::at(&record, &run.names, moment).facts();
+        let facts = State::at(&record, &run.names, &setup_of(&well), moment).facts();
         facts.iter().find(|(key, _)| key.2 == "high watermark").map(|(_, value)| value.clone())
     };
     assert_eq!(value(Moment::Time(Instant::ZERO)), None);

@@ -3,7 +3,10 @@
 use serde_json::{Value, json};
 use trial::{
     Options, Run,
-    judge::totals::timeline::RecordFailure::{self, *},
+    judge::totals::timeline::{
+        MarkKind,
+        RecordFailure::{self, *},
+    },
     simulate,
 };
 use trial_tests::project;
@@ -145,4 +148,34 @@ fn kills_by_a_probe_are_no_faults() {
     let [_, svg, csv] = plotted("plot-probe", &scenario.to_string());
     assert!(rows(&csv, "kubelet_kill").len() > 1 && rows(&csv, "fault").len() == 1);
     assert!(svg.contains(">kubelet kills<") && svg.contains("probe"));
+}
+
+#[test]
+fn a_replaced_coordinator_shows_no_rebalance() {
+    let member =
+        json!({ "heartbeat.interval.ms": 200, "session.timeout.ms": 10_000, "request.timeout.ms": 1_000 });
+    let sides = json!([["broker-1"], ["controller-1", "broker-2", "c", "p"]]);
+    let scenario = json!({
+        "version": 1, "name": "it",
+        "topology": {
+            "controllers": 1, "brokers": 2,
+            "broker_config": { "broker.heartbeat.interval.ms": 250, "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 2 },
+            "controller_config": { "broker.session.timeout.ms": 1_000 },
+            "topics": [
+                { "name": "orders", "assignment": [[2]] },
+                { "name": "__consumer_offsets", "assignment": [[1, 2]], "config": { "cleanup.policy": "compact" } },
+            ],
+        },
+        "workload": [
+            { "producer": { "name": "p", "topic": "orders", "rate": "1/s" } },
+            { "consumer": { "name": "c", "topic": "orders", "group": "g", "config": member } },
+        ],
+        "faults": [{ "id": "cut", "when": { "at": "6s" }, "do": { "cut": { "sides": sides } }, "for": "14s" }],
+        "phases": { "chaos": "20s", "settle": "20s" },
+    });
+    // The member moves to broker-2 in time. At 16 s broker-1 expires its session, which no longer concerns the group.
+    let marks = run(&scenario.to_string()).timeline.marks;
+    let rebalances: Vec<u64> =
+        marks.iter().filter(|it| it.kind == MarkKind::Rebalance).map(|it| it.from).collect();
+    assert!(!rebalances.is_empty() && rebalances.iter().all(|from| *from < 6_000_000_000), "{rebalances:?}");
 }

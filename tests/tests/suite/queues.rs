@@ -21,7 +21,7 @@ fn changed(name: &str, changes: &[(&str, &str)]) -> Scenario {
 
 /// The run, and the sentences of its story.
 fn told(scenario: &Scenario) -> (Run, String) {
-    let (story, reader) = Story::new();
+    let (story, reader) = Story::new(scenario);
     let run = simulate(scenario, 1, Options { readers: vec![Box::new(reader)], ..Options::default() });
     let story = story.moments(&Ending::from(&run), LINES).iter().map(|it| format!("{it}\n")).collect();
     (run, story)

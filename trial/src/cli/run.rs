@@ -158,7 +158,7 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
         let changed = change.apply(&with_drawn_faults(&loaded.scenario, seed.0));
         loaded.scenario = changed.map_err(|why| output.fail(Exit::Usage, &why))?;
     }
-    let (story, reader) = Story::new();
+    let (story, reader) = Story::new(&loaded.scenario);
     let reader: Option<Box<dyn Reader>> = it.story.then(|| Box::new(reader) as Box<dyn Reader>);
     let (mut summary, draft, trace) = carry_out(it, common, &loaded, seed, reader, output)?;
     let again =

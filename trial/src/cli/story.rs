@@ -43,7 +43,7 @@ pub fn main(it: &TellStory, common: &Common, output: &mut Output) -> Exit {
 fn tell(it: &TellStory, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let subject = subject::find(it.what.as_deref(), common, output)?;
     let seeded = subject.seeded(&it.options, output)?;
-    let (story, reader) = Story::new();
+    let (story, reader) = Story::new(&seeded.scenario);
     let launch = Launch {
         scenario: &seeded.scenario,
         seed: seeded.seed,

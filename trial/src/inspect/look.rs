@@ -10,7 +10,6 @@ use trial_model::{
 };
 use trial_sim::{
     Scenario,
-    judge::state::Cluster,
     trace::{is_chatter, names::RunNames},
 };
 
@@ -20,7 +19,7 @@ use crate::{
         CausalTrace,
         diff::{Moment, State},
         event_text, recorded, setup_of,
-        sheet::{Sheet, Subject, cluster_at, hanging},
+        sheet::{Sheet, Subject, hanging},
     },
     report::words::{grouped, seconds},
     scenario::{
@@ -95,13 +94,11 @@ pub fn look(
         let (from, at) = (moment_text(&record, from), moment_text(&record, at));
         return Err(format!("--from is {from}, which is after {at}: exchange --from and --at"));
     }
-    let cluster = cluster_at(&record, &setup, at);
-    let state = State::at(&record, names, at);
+    let state = State::at(&record, names, &setup, at);
     let stated = || record.entries.iter().filter_map(|entry| Some(entry.event()?.1));
     let place = Places {
         scenario,
         names,
-        cluster: &cluster,
         state: &state,
         partitions: stated().filter_map(Event::partition).collect(),
         groups: stated().filter_map(Event::group).cloned().collect(),
@@ -170,7 +167,6 @@ fn facts(sheet: &Sheet) -> Vec<Value> {
 struct Places<'a> {
     scenario: &'a Scenario,
     names: &'a RunNames,
-    cluster: &'a Cluster,
     state: &'a State,
     /// All partitions of the run.
     partitions: BTreeSet<TopicPartition>,
@@ -234,7 +230,7 @@ impl Places<'_> {
                 self.replicas(id).into_iter().filter(|node| Some(*node) != leader).collect()
             }
             Selector::Isr(partition) => {
-                let known = self.cluster.partition(self.named(&partition)?);
+                let known = self.state.cluster.partition(self.named(&partition)?);
                 let truth = known.and_then(|known| known.truth.as_ref());
                 truth.map_or_else(Vec::new, |truth| truth.isr.iter().collect())
             }
@@ -304,23 +300,22 @@ impl Places<'_> {
     }
 
     fn leader(&self, id: TopicPartition) -> Option<NodeId> {
-        self.cluster.partition(id)?.truth.as_ref()?.leader
+        self.state.cluster.partition(id)?.truth.as_ref()?.leader
     }
 
     /// The nodes with a replica, by the committed metadata or by what the nodes report themselves.
     fn replicas(&self, id: TopicPartition) -> Vec<NodeId> {
-        let truth = self.cluster.partition(id).and_then(|known| known.truth.as_ref());
+        let truth = self.state.cluster.partition(id).and_then(|known| known.truth.as_ref());
         let assigned = truth.into_iter().flat_map(|truth| truth.replicas.iter().copied());
-        let facts = self.state.facts();
-        let own = facts.keys().filter(|key| key.1 == Some(id) && key.2 == "log end").map(|key| key.0);
         let all: BTreeSet<NodeId> =
-            assigned.chain(own).filter(|node| node.role() != NodeRole::Client).collect();
+            assigned.chain(self.state.replicas(id)).filter(|node| node.role() != NodeRole::Client).collect();
         all.into_iter().collect()
     }
 
     fn coordinator(&self, topic: &str, key: &str) -> Option<NodeId> {
         let topic = self.names.topic_named(topic)?;
-        let count = self.cluster.partitions.iter().filter(|partition| partition.id.topic == topic).count();
+        let count =
+            self.state.cluster.partitions.iter().filter(|partition| partition.id.topic == topic).count();
         let at = partition_of(&key.into(), u32::try_from(count).ok().filter(|count| *count > 0)?);
         self.leader(TopicPartition::new(topic, at))
     }
@@ -332,7 +327,7 @@ impl Places<'_> {
 
     /// The controllers or servers of ZooKeeper that lead, or the others.
     fn voters(&self, lead: bool) -> Vec<NodeId> {
-        let (active, leader) = (self.active_controllers(), self.cluster.ensemble.leader(1));
+        let (active, leader) = (self.active_controllers(), self.state.cluster.ensemble.leader(1));
         self.scenario
             .topology
             .voters()

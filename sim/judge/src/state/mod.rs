@@ -57,7 +57,7 @@ pub use self::{
     ensemble::{Ensemble, EnsembleServer},
     groups::Groups,
     log::{CommittedLog, Compared, DiskLoss, LoggedBatch, Replica},
-    nodes::{Broker, Process},
+    nodes::{Broker, Life, Process},
     partition::{CommittedLoss, HighWatermarkAdvance, LeaderElection, Leadership, LossyReplicas, Partition},
     per_node::PerNodePartition,
     quorum::{Quorum, Voter},
@@ -223,6 +223,16 @@ impl Cluster {
     /// Whether a node's process exists.
     pub fn alive(&self, node: NodeId) -> bool {
         self.process(node).is_some_and(|process| process.alive)
+    }
+
+    /// Since when a node is down or paused. `None` if it runs, or has never started.
+    pub fn silent_since(&self, node: NodeId) -> Option<Instant> {
+        self.process(node)?.silent_since
+    }
+
+    /// The replica of a partition on a node, if it has reported an event.
+    pub fn replica(&self, node: NodeId, partition: TopicPartition) -> Option<&Replica> {
+        self.partition(partition)?.replica(node)
     }
 
     /// Whether a broker's current process is the registered one and is not fenced.
@@ -746,6 +756,7 @@ impl Cluster {
                 let paused = matches!(event, WorldEvent::Paused { .. });
                 if let Some(process) = self.process_mut(*node) {
                     (process.paused, process.since) = (paused, now);
+                    process.silent_since = paused.then_some(now);
                 }
             }
             WorldEvent::FaultBegan { id, .. } if self.setup.stops.contains(id) => {}
@@ -770,6 +781,7 @@ impl Cluster {
     fn stopped(&mut self, now: Instant, node: NodeId, how: Stop, lost_disk: bool) {
         if let Some(process) = self.process_mut(node) {
             (process.alive, process.paused, process.since, process.ended) = (false, false, now, Some(how));
+            process.silent_since.get_or_insert(now);
         }
         // A broker without an epoch cannot note it when it shuts down. The controllers then take the end for a crash.
         let (mut is_noted, has_setback) = (true, self.pods.has_setback(node));

@@ -8,6 +8,17 @@ use trial_model::{
 
 use crate::trace::world_event::Stop;
 
+/// What the process of a node does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Life {
+    /// It runs.
+    Runs,
+    /// It exists, and takes no steps.
+    Paused,
+    /// It has ended in this way.
+    Down(Stop),
+}
+
 /// The process of a broker, controller or client.
 #[derive(Clone, Debug, Default)]
 pub struct Process {
@@ -17,6 +28,8 @@ pub struct Process {
     pub paused: bool,
     /// When it last started, ended, was paused or continued.
     pub since: Instant,
+    /// Since when it is down or paused. If it ends during a pause, the pause counts, too.
+    pub silent_since: Option<Instant>,
     /// Why the previous process of this node ended.
     pub ended: Option<Stop>,
     /// How many processes the node has had.
@@ -29,6 +42,14 @@ impl Process {
     /// Whether the process exists and is not paused.
     pub fn is_running(&self) -> bool {
         self.alive && !self.paused
+    }
+
+    /// What it does. `None` before the node's first start.
+    pub fn life(&self) -> Option<Life> {
+        if !self.alive {
+            return self.ended.map(Life::Down);
+        }
+        Some(if self.paused { Life::Paused } else { Life::Runs })
     }
 }
 

@@ -56,6 +56,7 @@ use super::{
     ledger::{Ledger, Reading, Sending},
     require::FailedCall,
     setup::JudgeSetup,
+    state::Cluster,
 };
 use crate::{judge::scene::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
 
@@ -138,12 +139,19 @@ impl Accounts {
         blocked.into_iter().for_each(|(at, node, tag)| self.sending.blocks(at, node, tag));
     }
 
-    /// Takes an event of a node, after the history.
-    pub(super) fn event(&mut self, at: Instant, node: NodeId, event: &Event, history: &History) {
+    /// Takes an event of a node, after the cluster and the history.
+    pub(super) fn event(
+        &mut self,
+        at: Instant,
+        node: NodeId,
+        event: &Event,
+        cluster: &Cluster,
+        history: &History,
+    ) {
         self.throttles.event(at, event);
         self.refusals.event(at, node, event);
         if let Some(chronicle) = &mut self.chronicle {
-            chronicle.event(at, node, event);
+            chronicle.event(at, node, event, cluster);
         }
         if node.role() != NodeRole::Client {
             self.queues.event(at, node, event);
@@ -160,9 +168,9 @@ impl Accounts {
         }
     }
 
-    /// Takes an event of the simulated world.
-    pub(super) fn world(&mut self, at: Instant, event: &WorldEvent) {
-        self.chronicle.iter_mut().for_each(|it| it.world(at, event));
+    /// Takes an event of the simulated world, after the cluster.
+    pub(super) fn world(&mut self, at: Instant, event: &WorldEvent, cluster: &Cluster) {
+        self.chronicle.iter_mut().for_each(|it| it.world(at, event, cluster));
         self.disturbances.world(at, event);
         self.controller_gaps.world(at, event);
         if let WorldEvent::NodeStarted { node: MIRROR } = event {

@@ -6,7 +6,7 @@
 use trial_sim::{Scenario, nth_seed};
 
 use super::{
-    recorded,
+    recorded, setup_of,
     variants::{Effort, breaks},
 };
 use crate::{
@@ -70,6 +70,7 @@ fn side(scenario: &Scenario, seed: u64) -> Side {
         clients: run.clients,
         record,
         names: run.names,
+        setup: setup_of(scenario),
         violation: run.violations.first().cloned(),
         digest: run.digest.to_string(),
         wrong_at: None,

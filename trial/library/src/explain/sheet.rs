@@ -10,7 +10,7 @@ use trial_model::{
 use trial_sim::{check::JudgeSetup, judge::state::Cluster, trace::names::RunNames};
 
 use super::{
-    CausalTrace, EventSource,
+    CausalTrace,
     diff::{Key, Moment, State, title},
 };
 use crate::report::words::wrapped;
@@ -42,11 +42,10 @@ impl Sheet {
         subject: &Subject,
         moment: Moment,
     ) -> Sheet {
+        let state = State::at(record, names, setup, moment);
         match subject {
-            Subject::Nodes(nodes, partition) => {
-                of_nodes(&State::at(record, names, moment), names, nodes, *partition)
-            }
-            Subject::Group(group) => of_group(&cluster_at(record, setup, moment), names, group),
+            Subject::Nodes(nodes, partition) => of_nodes(&state, names, nodes, *partition),
+            Subject::Group(group) => of_group(&state.cluster, names, group),
         }
     }
 
@@ -125,18 +124,6 @@ pub fn hanging(head: &str, text: &str, columns: usize) -> String {
         out.push('\n');
     }
     out
-}
-
-/// The state of the cluster at a moment, rebuilt from the events.
-pub fn cluster_at(record: &CausalTrace, setup: &JudgeSetup, moment: Moment) -> Cluster {
-    let mut cluster = Cluster::new(setup);
-    for entry in &record.entries[..moment.entries(record)] {
-        match &entry.what {
-            EventSource::Done(event) => cluster.world(entry.at, event),
-            EventSource::Stated { node, event, .. } => cluster.apply(entry.at, *node, event),
-        }
-    }
-    cluster
 }
 
 fn of_nodes(state: &State, names: &RunNames, nodes: &[NodeId], partition: Option<TopicPartition>) -> Sheet {

@@ -32,6 +32,7 @@ use trial_sim::{
     Run, Scenario,
     acted::ActedSetting,
     judge::{losses::LostRecords, totals::timeline::LongWait},
+    simulate::setup_of,
 };
 
 use self::teller::Teller;
@@ -179,9 +180,9 @@ pub struct Story {
 }
 
 impl Story {
-    /// A story and the reader that collects it during a run.
-    pub fn new() -> (Story, StoryReader) {
-        let teller = Arc::new(Mutex::new(Teller::default()));
+    /// A story and the reader that collects it during a run of `scenario`.
+    pub fn new(scenario: &Scenario) -> (Story, StoryReader) {
+        let teller = Arc::new(Mutex::new(Teller::new(&setup_of(scenario))));
         (Story { teller: teller.clone() }, StoryReader(teller))
     }
 
@@ -253,7 +254,7 @@ mod tests {
 
     pub(super) fn told(scenario: &str, seed: u64) -> (Vec<Moment>, String) {
         let scenario = crate::scenario::load(scenario, &[]).expect("it is a scenario");
-        let (story, reader) = Story::new();
+        let (story, reader) = Story::new(&scenario);
         let run =
             simulate(&scenario, seed, Options { readers: vec![Box::new(reader)], ..Options::default() });
         (story.moments(&Ending::from(&run), LINES), story.text(&scenario, &Ending::from(&run), LINES))

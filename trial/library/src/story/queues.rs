@@ -1,7 +1,10 @@
 //! Brokers that are fenced or leave an ISR although they run, because their requests wait in a queue.
 
 use trial_model::{event::Event, time::Instant, units::NodeId};
-use trial_sim::{judge::totals::queued::RequestHistory, trace::names::RunNames};
+use trial_sim::{
+    judge::{state::Cluster, totals::queued::RequestHistory},
+    trace::names::RunNames,
+};
 
 use super::moment::Moment;
 
@@ -22,14 +25,14 @@ struct MissedBroker {
 }
 
 impl Queues {
-    /// Learns from an event. `runs` says whether a broker's process runs and is not paused.
+    /// Learns from an event.
     pub(super) fn event(
         &mut self,
         at: Instant,
         node: NodeId,
         event: &Event,
         names: &RunNames,
-        runs: impl Fn(NodeId) -> bool,
+        cluster: &Cluster,
     ) {
         self.requests.event(at, node, event);
         let (brokers, requests, server) = match event {
@@ -40,7 +43,8 @@ impl Queues {
             }
             _ => return,
         };
-        self.missed.extend(brokers.into_iter().filter(|it| runs(*it)).map(|broker| MissedBroker {
+        let running = brokers.into_iter().filter(|it| cluster.silent_since(*it).is_none());
+        self.missed.extend(running.map(|broker| MissedBroker {
             at,
             broker: names.node_name(broker),
             requests,

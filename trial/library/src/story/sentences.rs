@@ -4,7 +4,7 @@ use trial_model::{
     event::{Event, GroupState, MembershipEnd, RebalanceReason, RemovalReason, SeekReason, TruncateReason},
     protocol::{ErrorCode, share::RecordState},
     time::Instant,
-    units::{MemberId, NodeId, NodeSet, TopicPartition},
+    units::{GroupId, MemberId, NodeId, NodeSet, TopicPartition},
 };
 use trial_sim::{
     judge::totals::refusals::refusal, trace::names::RunNames, world::director::workload::BuiltInClients,
@@ -53,8 +53,9 @@ impl Words<'_> {
         Some(Moment::sentence(self.at, weight, text))
     }
 
-    fn member(&self, member: &MemberId) -> String {
-        self.teller.members.get(member).map_or_else(|| member.to_string(), |node| self.name(*node))
+    fn member(&self, group: &GroupId, member: &MemberId) -> String {
+        let node = self.teller.cluster.groups.group(group).and_then(|it| it.node_of(member));
+        node.map_or_else(|| member.to_string(), |node| self.name(node))
     }
 
     fn all(&self, nodes: impl IntoIterator<Item = NodeId>) -> String {
@@ -106,7 +107,7 @@ impl Words<'_> {
         match event {
             Event::BrokerFenced { broker, active: true, .. } => {
                 let name = self.name(*broker);
-                match self.teller.silent_since(*broker) {
+                match self.teller.cluster.silent_since(*broker) {
                     Some(since) => {
                         let silent =
                             seconds(u64::try_from(self.at.since(since).as_nanos()).unwrap_or(u64::MAX), 1);
@@ -274,8 +275,10 @@ impl Words<'_> {
                     RemovalReason::GroupFull => "the group is full",
                     RemovalReason::Left => return None,
                 };
-                let text =
-                    format!("The coordinator removes {} from group {group}: {why}.", self.member(member));
+                let text = format!(
+                    "The coordinator removes {} from group {group}: {why}.",
+                    self.member(group, member)
+                );
                 self.sentence(82, text)
             }
             _ => None,
@@ -311,7 +314,12 @@ impl Words<'_> {
                 to,
                 why: SeekReason::OutOfRange | SeekReason::Reset,
             } if to > from => {
-                let start = self.teller.starts.get(partition).copied().unwrap_or_default();
+                let start = self
+                    .teller
+                    .cluster
+                    .partition(*partition)
+                    .map(|it| it.committed_log.start)
+                    .unwrap_or_default();
                 let why = if *to <= start { "they were deleted first" } else { "auto.offset.reset says so" };
                 let last = to.0 - 1;
                 let before =

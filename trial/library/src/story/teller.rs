@@ -8,12 +8,16 @@ use std::{
 use trial_model::{
     event::{BrokerState, Event, HaltReason},
     time::Instant,
-    units::{MemberId, NodeId, NodeRole, Offset, TopicPartition},
+    units::{NodeId, NodeRole},
 };
-use trial_sim::trace::{
-    Reader, Step, file_name,
-    names::RunNames,
-    world_event::{Phase, Stop, WorldEvent},
+use trial_sim::{
+    check::JudgeSetup,
+    judge::state::Cluster,
+    trace::{
+        Reader, Step, file_name,
+        names::RunNames,
+        world_event::{Phase, Stop, WorldEvent},
+    },
 };
 
 use super::{
@@ -31,30 +35,25 @@ pub struct StoryReader(pub(super) Arc<Mutex<Teller>>);
 impl Reader for StoryReader {
     fn step(&mut self, step: Step<'_>, names: &RunNames) {
         let mut teller = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        step.events.iter().for_each(|event| teller.event(step.at, step.node, event, names));
+        for event in step.events {
+            teller.event(step.at, step.node, event, names);
+            teller.cluster.apply(step.at, step.node, event);
+        }
     }
 
     fn world(&mut self, at: Instant, event: &WorldEvent, names: &RunNames) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).world(at, event, names);
+        let mut teller = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        teller.world(at, event, names);
+        teller.cluster.world(at, event);
     }
 }
 
 /// What the story knows of the run so far.
-#[derive(Default)]
 pub(super) struct Teller {
+    /// The cluster as it was before the event that is being told.
+    pub(super) cluster: Cluster,
     moments: Vec<Moment>,
     topics_created: Instant,
-    /// Since when a node is down or paused.
-    silent: BTreeMap<NodeId, Instant>,
-    /// Nodes that have stopped at least once. The story tells only the starts after a stop, not the first start of a
-    /// node.
-    had_stopped: Vec<NodeId>,
-    /// The client process of each group member.
-    pub(super) members: BTreeMap<MemberId, NodeId>,
-    /// The log end of each replica.
-    ends: BTreeMap<(NodeId, TopicPartition), Offset>,
-    /// The beginning of the log of each partition.
-    pub(super) starts: BTreeMap<TopicPartition, Offset>,
     /// Since when a broker runs that is not registered.
     unregistered: BTreeMap<NodeId, Instant>,
     /// When a fault last hit a node, or the end of a pause.
@@ -75,6 +74,26 @@ pub(super) struct Teller {
 }
 
 impl Teller {
+    pub(super) fn new(setup: &JudgeSetup) -> Teller {
+        Teller {
+            cluster: Cluster::new(setup),
+            moments: Vec::new(),
+            topics_created: Instant::ZERO,
+            unregistered: BTreeMap::new(),
+            touched: BTreeMap::new(),
+            gives_up: BTreeMap::new(),
+            too_old: Vec::new(),
+            has_pods: false,
+            transactions: Transactions::default(),
+            waiting: Waiting::default(),
+            queues: Queues::default(),
+            zookeeper: ZooKeeper::default(),
+            troubles: Troubles::default(),
+            names: None,
+            operators: Operators::default(),
+        }
+    }
+
     /// The moments so far.
     pub(super) fn moments(&self) -> Vec<Moment> {
         let known_later = self.transactions.known_later().chain(self.waiting.moments(&self.queues.requests));
@@ -87,9 +106,9 @@ impl Teller {
         self.topics_created
     }
 
-    /// Since when a node is down or paused; `None` if it runs.
-    pub(super) fn silent_since(&self, node: NodeId) -> Option<Instant> {
-        self.silent.get(&node).copied()
+    /// Whether a process of the node has ended. The story tells only the starts after that, not the first start.
+    fn has_stopped(&self, node: NodeId) -> bool {
+        self.cluster.process(node).is_some_and(|process| process.ended.is_some())
     }
 
     fn tell(&mut self, moment: Moment) {
@@ -117,15 +136,15 @@ impl Teller {
         if let Some(moment) = self.transactions.event(at, node, event, names) {
             self.tell(moment);
         }
-        self.queues.event(at, node, event, names, |broker| !self.silent.contains_key(&broker));
+        self.queues.event(at, node, event, names, &self.cluster);
         self.waiting.event(at, node, event, names, &self.transactions);
         self.learn(at, node, event);
         let of_operators = self
             .operators
             .event(at, node, event, names)
-            .or_else(|| super::pods::moment(at, &name, event, self.had_stopped.contains(&node)))
+            .or_else(|| super::pods::moment(at, &name, event, self.has_stopped(node)))
             .or_else(|| super::programs::moment(at, node, event, names));
-        let on_zookeeper = self.zookeeper.event(at, node, event, names);
+        let on_zookeeper = self.zookeeper.event(at, node, event, names, &self.cluster);
         if let Some(moment) = on_zookeeper
             .unwrap_or_else(|| of_operators.or_else(|| sentences::moment(self, at, node, event, names)))
         {
@@ -136,22 +155,6 @@ impl Teller {
     fn learn(&mut self, at: Instant, node: NodeId, event: &Event) {
         match event {
             Event::TopicCreated { .. } => self.topics_created = at,
-            Event::MemberAdded { member, node, .. } => {
-                self.members.insert(member.clone(), *node);
-            }
-            Event::Appended { partition, end, .. } => {
-                self.ends.insert((node, *partition), *end);
-            }
-            Event::Truncated { partition, to, .. } => {
-                self.ends.insert((node, *partition), *to);
-            }
-            Event::Recovered { partition, end, .. } => {
-                self.ends.insert((node, *partition), *end);
-            }
-            Event::LogStartMoved { partition, to, .. } => {
-                let start = self.starts.entry(*partition).or_default();
-                *start = (*start).max(*to);
-            }
             Event::PodReady {} | Event::PodBackOff { .. } => self.has_pods = true,
             Event::PodUnhealthy { .. } | Event::PodDeleted { .. } => {
                 self.unregistered.remove(&node);
@@ -176,7 +179,7 @@ impl Teller {
         if partition.is_metadata() {
             return None;
         }
-        let had = self.ends.get(&(node, *partition)).copied().unwrap_or(*end);
+        let had = self.cluster.replica(node, *partition).map_or(*end, |replica| replica.end);
         let missing = damage.0.iter().filter_map(|it| Some(it.to?.0 - it.from.0)).sum::<u64>();
         let lost = had.0.saturating_sub(end.0) + missing;
         let is_damaged = *clean || missing > 0;
@@ -190,11 +193,7 @@ impl Teller {
 
     /// A process has ended. Faults that end one are told already.
     fn stopped(&mut self, at: Instant, node: NodeId, how: Stop, names: &RunNames) -> Option<Moment> {
-        // A process that was paused has been silent since then.
-        self.silent.entry(node).or_insert(at);
         self.transactions.stopped(node);
-        self.zookeeper.stopped(node);
-        self.had_stopped.push(node);
         let name = match names.combined.other_role(node) {
             // The roles shut down one after the other. A halt ends both.
             Some(other) if how != Stop::Halted(HaltReason::Shutdown) => {
@@ -240,25 +239,20 @@ impl Teller {
         self.troubles.world(at, event);
         let moment = match event {
             WorldEvent::NodeStarted { node } => {
-                self.silent.remove(node);
                 if node.role() == NodeRole::Broker {
                     self.unregistered.insert(*node, at);
                 }
-                let again = self.had_stopped.contains(node);
+                let again = self.has_stopped(*node);
                 again.then(|| Moment::new(at, 45, "", names.node_name(*node), " starts again."))
             }
             WorldEvent::NodeStopped { node, how, .. } => self.stopped(at, *node, *how, names),
-            WorldEvent::Paused { node } => {
-                self.silent.insert(*node, at);
-                None
-            }
             WorldEvent::FaultBegan { nodes: Some(nodes), .. } => {
                 self.touched.extend(nodes.iter().map(|node| (node, at)));
                 None
             }
             WorldEvent::Resumed { node } => {
                 self.touched.insert(*node, at);
-                let since = self.silent.remove(node);
+                let since = self.cluster.silent_since(*node);
                 let paused = since.map(|since| u64::try_from(at.since(since).as_nanos()).unwrap_or(u64::MAX));
                 paused.map(|paused| {
                     let after = format!(" continues after a pause of {} s.", seconds(paused, 1));

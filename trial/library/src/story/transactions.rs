@@ -244,7 +244,7 @@ mod tests {
 
     fn told(scenario: &str) -> String {
         let scenario = crate::scenario::load(scenario, &[]).expect("it is a scenario");
-        let (story, reader) = Story::new();
+        let (story, reader) = Story::new(&scenario);
         let options = Options { readers: vec![Box::new(reader)], ..Options::default() };
         let run = simulate(&scenario, scenario.seed.map_or(1, |seed| seed.0), options);
         let moments = story.moments(&Ending::from(&run), LINES);

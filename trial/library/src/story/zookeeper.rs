@@ -6,7 +6,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, NodeSet},
 };
-use trial_sim::trace::names::RunNames;
+use trial_sim::{judge::state::Cluster, trace::names::RunNames};
 
 use super::moment::Moment;
 use crate::report::words::seconds;
@@ -14,8 +14,7 @@ use crate::report::words::seconds;
 /// What the story knows of ZooKeeper.
 #[derive(Default)]
 pub(super) struct ZooKeeper {
-    /// The servers that serve clients, and the clients that have had a session.
-    serving: NodeSet,
+    /// The clients that have had a session.
     clients: NodeSet,
     /// The brokers that the controller counts as live.
     live: NodeSet,
@@ -29,16 +28,18 @@ impl ZooKeeper {
         node: NodeId,
         event: &Event,
         names: &RunNames,
+        before: &Cluster,
     ) -> Option<Option<Moment>> {
         let me = || names.node_name(node);
         let is_broker = node.role() == NodeRole::Broker;
+        let has_served =
+            || before.ensemble.servers.get(&node).is_some_and(|it| it.role != ZooKeeperRole::Looking);
         let (weight, text) = match event {
-            Event::ZooKeeperRoleChanged { role: ZooKeeperRole::Looking, .. } if self.serving.remove(node) => {
+            Event::ZooKeeperRoleChanged { role: ZooKeeperRole::Looking, .. } if has_served() => {
                 (64, format!("{} has lost ZooKeeper's leader or majority, and serves no clients.", me()))
             }
             Event::ZooKeeperRoleChanged { role: ZooKeeperRole::Looking, .. } => return Some(None),
             Event::ZooKeeperRoleChanged { role, .. } => {
-                self.serving.insert(node);
                 let text =
                     format!("{} leads ZooKeeper now. Every session has its whole timeout again.", me());
                 return Some((*role == ZooKeeperRole::Leading).then(|| Moment::sentence(at, 80, text)));
@@ -121,10 +122,5 @@ impl ZooKeeper {
             _ => return None,
         };
         Some(Some(Moment::sentence(at, weight, text)))
-    }
-
-    /// A process has ended.
-    pub(super) fn stopped(&mut self, node: NodeId) {
-        self.serving.remove(node);
     }
 }

@@ -224,7 +224,7 @@ pub struct ShownFault {
 /// Runs a scenario with its own seed, or with 1.
 pub fn run(scenario: &Scenario, lesson: Option<&Lesson>, limits: Limits) -> ShownRun {
     let (tracks, tracks_reader) = Tracks::new(scenario);
-    let (story, story_reader) = Story::new();
+    let (story, story_reader) = Story::new(scenario);
     let (mut options, exceeded) = limits.options(tracks.counter());
     options.readers = vec![Box::new(tracks_reader), Box::new(story_reader)];
     let taught = lesson.map(|lesson| {

@@ -9,7 +9,7 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 use trial_sim::{
-    judge::state::Lookup,
+    judge::state::{Groups, Lookup},
     trace::{
         causes::{CausalTrace, EventSource},
         world_event::{Phase, WorldEvent},
@@ -44,18 +44,23 @@ impl Figures {
             match &entry.what {
                 EventSource::Stated { node, event, .. } => match event {
                     Event::Delivered { partition, offset, value, .. } => {
-                        reads.read(*node, *partition, *offset, value);
+                        let group = owners.groups.owner(*node).map(|owner| &owner.group);
+                        reads.read(
+                            group.filter(|_| !BuiltInClients::include(*node)),
+                            *partition,
+                            *offset,
+                            value,
+                        );
                     }
-                    Event::PartitionsOwned { group, partitions, .. } if end.is_none() => {
-                        reads.group_of.insert(*node, group);
+                    Event::PartitionsOwned { .. } if end.is_none() => {
                         revoked +=
-                            owners.set(entry.at, *node, partitions.iter().map(|it| (group, *it)).collect());
+                            owners.change(entry.at, *node, |groups| groups.apply(entry.at, *node, event));
                     }
                     Event::RebalanceStarted { .. } if !trial_sim::trace::is_echo(event) => rebalances += 1,
                     _ => {}
                 },
                 EventSource::Done(WorldEvent::NodeStopped { node, .. }) if end.is_none() => {
-                    owners.set(entry.at, *node, Vec::new());
+                    owners.change(entry.at, *node, |groups| groups.stopped(entry.at, *node));
                 }
                 EventSource::Done(WorldEvent::PhaseBegan(Phase::Audit)) => end = Some(entry.at),
                 EventSource::Done(_) => {}
@@ -70,10 +75,8 @@ impl Figures {
 /// What was read, and where.
 #[derive(Default)]
 struct Reads<'a> {
-    /// The group of each member.
-    group_of: Lookup<NodeId, &'a GroupId>,
     /// The offsets that each group has read.
-    by_group: Lookup<(&'a GroupId, TopicPartition, Offset), ()>,
+    by_group: Lookup<(GroupId, TopicPartition, Offset), ()>,
     /// The offsets that any client has read.
     seen: Lookup<(TopicPartition, Offset), ()>,
     /// The first offset of each record.
@@ -83,58 +86,62 @@ struct Reads<'a> {
 }
 
 impl<'a> Reads<'a> {
-    fn read(&mut self, node: NodeId, partition: TopicPartition, offset: Offset, value: &'a Payload) {
+    fn read(
+        &mut self,
+        group: Option<&GroupId>,
+        partition: TopicPartition,
+        offset: Offset,
+        value: &'a Payload,
+    ) {
         if self.seen.insert((partition, offset), ()).is_none()
             && *self.first.entry((partition, value)).or_insert(offset) != offset
         {
             self.written_twice += 1;
         }
-        let BuiltInClients { setup, auditor, prober } = BuiltInClients::NODES;
-        let group = self.group_of.get(&node).filter(|_| ![setup, auditor, prober].contains(&node));
         if let Some(group) = group
-            && self.by_group.insert((group, partition, offset), ()).is_some()
+            && self.by_group.insert((group.clone(), partition, offset), ()).is_some()
         {
             self.read_again += 1;
         }
     }
 }
 
-/// The owner of a partition within a group, as its members believe.
+/// The times in which partitions had no owner within a group, as its members believe.
 #[derive(Default)]
-struct Owners<'a> {
-    owned: Lookup<NodeId, Vec<(&'a GroupId, TopicPartition)>>,
-    /// How many owners each partition has, and since when it has none.
-    partitions: Lookup<(&'a GroupId, TopicPartition), (usize, Instant)>,
+struct Owners {
+    groups: Groups,
+    /// Since when each partition that has had an owner has none.
+    unowned: Lookup<(GroupId, TopicPartition), Instant>,
     without: Duration,
 }
 
-impl<'a> Owners<'a> {
-    /// A client now owns exactly these partitions. Returns how many it has given up.
-    fn set(&mut self, at: Instant, node: NodeId, now: Vec<(&'a GroupId, TopicPartition)>) -> u64 {
-        // The new ones first: a partition that the client keeps always has an owner.
-        for key in &now {
-            let (count, since) = self.partitions.entry(*key).or_insert((0, at));
-            if *count == 0 {
-                self.without += at.since(*since);
-            }
-            *count += 1;
+impl Owners {
+    /// Makes a change to what a client owns. Returns how many partitions it has given up.
+    fn change(&mut self, at: Instant, node: NodeId, change: impl FnOnce(&mut Groups)) -> u64 {
+        let before = self.owned_by(node);
+        change(&mut self.groups);
+        let now = self.owned_by(node);
+        for since in now.iter().filter_map(|key| self.unowned.remove(key)) {
+            self.without += at.since(since);
         }
-        let before = self.owned.insert(node, now).unwrap_or_default();
-        let now = &self.owned[&node];
-        for key in &before {
-            let Some((count, since)) = self.partitions.get_mut(key) else { continue };
-            *count -= 1;
-            if *count == 0 {
-                *since = at;
+        let mut given_up = 0;
+        for (group, partition) in before.into_iter().filter(|key| !now.contains(key)) {
+            given_up += 1;
+            if self.groups.holders(&group, partition).next().is_none() {
+                self.unowned.insert((group, partition), at);
             }
         }
-        before.iter().filter(|key| !now.contains(key)).count() as u64
+        given_up
+    }
+
+    fn owned_by(&self, node: NodeId) -> Vec<(GroupId, TopicPartition)> {
+        let Some(owner) = self.groups.owner(node) else { return Vec::new() };
+        owner.partitions.iter().map(|partition| (owner.group.clone(), *partition)).collect()
     }
 
     /// The time without an owner up to `end`.
     fn without(&self, end: Instant) -> Duration {
-        let open = self.partitions.values().filter(|(count, _)| *count == 0);
-        self.without + open.map(|(_, since)| end.since(*since)).sum::<Duration>()
+        self.without + self.unowned.values().map(|since| end.since(*since)).sum::<Duration>()
     }
 }
 
@@ -175,11 +182,16 @@ mod tests {
         let (a, b) = (BuiltInClients::NODES.auditor, BuiltInClients::NODES.prober);
         let at = |second: u64| Instant(second * 1_000_000_000);
         let mut owners = Owners::default();
-        owners.set(at(1), a, vec![(&group, id)]);
-        assert_eq!(owners.set(at(2), a, vec![(&group, id)]), 0);
-        assert_eq!(owners.set(at(3), a, Vec::new()), 1);
-        owners.set(at(5), b, vec![(&group, id)]);
-        owners.set(at(6), b, Vec::new());
+        let mut owns = |second, node, partitions| {
+            let (group, member) = (group.clone(), "member".into());
+            let event = Event::PartitionsOwned { group, member, generation: 1, partitions, lost: false };
+            owners.change(at(second), node, |groups| groups.apply(at(second), node, &event))
+        };
+        owns(1, a, vec![id]);
+        assert_eq!(owns(2, a, vec![id]), 0);
+        assert_eq!(owns(3, a, Vec::new()), 1);
+        owns(5, b, vec![id]);
+        owns(6, b, Vec::new());
         assert_eq!(owners.without(at(7)), Duration::from_secs(3));
     }
 }

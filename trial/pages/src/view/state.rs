@@ -1,7 +1,7 @@
 //! The state of the nodes as series of values: which values does an event change?
 //!
 //! The page stores with each event which series the event changes, and their new values. So the page finds the state
-//! at any moment without replaying the run. The values come from `mirror::Cluster`, on which the checks rely, too.
+//! at any moment without replaying the run. The values come from [`Cluster`], on which the checks rely, too.
 //!
 //! - `transactions`: what the events of transactions change.
 
@@ -402,8 +402,7 @@ impl States {
 
     fn replica(&mut self, node: NodeId, partition: TopicPartition) {
         use trial_model::event::ReplicaRole;
-        let found = self.cluster.partition(partition).and_then(|it| it.replica(node));
-        let Some(replica) = found else { return };
+        let Some(replica) = self.cluster.replica(node, partition) else { return };
         let numbers = [
             ("start", Some(replica.start.0)),
             ("end", Some(replica.end.0)),

@@ -21,7 +21,7 @@ fn lesson(name: &str) -> Lesson {
 fn taught(name: &str, set: &[impl ToString]) -> Taught {
     let set: Vec<String> = set.iter().map(ToString::to_string).collect();
     let scenario = variant(&format!("lessons/{name}"), &set, None).expect("the changes fit");
-    let ((follower, steps), (story, reader)) = (follow(&lesson(name)), Story::new());
+    let ((follower, steps), (story, reader)) = (follow(&lesson(name)), Story::new(&scenario));
     let run =
         simulate(&scenario, 1, Options { readers: vec![steps, Box::new(reader)], ..Options::default() });
     let moments = story.moments(&Ending::from(&run), 100);

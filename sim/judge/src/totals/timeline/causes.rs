@@ -10,10 +10,10 @@ use trial_model::{
 
 use super::{
     Hindrance, Past,
-    chronicle::Life,
     waiting::{Awaited, Waiting},
 };
 use crate::{
+    judge::state::Life,
     trace::{fault_record::FaultRecord, world_event::Stop},
     words::{brief, grouped, moment},
     world::network::{MessageSide, Saturation},

@@ -1,4 +1,7 @@
 //! Who led, ran, owned and had what at each moment of a run.
+//!
+//! This is the history of [`Cluster`]: an event says which value to look at, and the cluster says what that value is now.
+//! Only facts that the cluster does not keep, such as the errors of clients, come from the events themselves.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +13,10 @@ use trial_model::{
     units::{GroupId, MemberId, NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
 };
 
-use crate::trace::world_event::{Stop, WorldEvent};
+use crate::{
+    judge::state::{Cluster, Life, Process},
+    trace::world_event::{Stop, WorldEvent},
+};
 
 /// A value over time.
 #[derive(Debug)]
@@ -25,6 +31,16 @@ impl<T> Default for Changes<T> {
 impl<T> Changes<T> {
     fn set(&mut self, at: Instant, value: T) {
         self.0.push((at, value));
+    }
+
+    /// Sets a value that differs from the last one.
+    fn change(&mut self, at: Instant, value: T)
+    where
+        T: PartialEq,
+    {
+        if self.last() != Some(&value) {
+            self.set(at, value);
+        }
     }
 
     /// The changes up to `at`, with that instant.
@@ -54,12 +70,11 @@ impl<T> Changes<T> {
 #[derive(Debug, Default)]
 pub(super) struct PartitionPast {
     pub(super) state: Changes<PartitionState>,
-    /// The place of the last state in the metadata log.
-    newest: Option<Offset>,
     /// The log end of each replica.
     pub(super) ends: BTreeMap<NodeId, Changes<Offset>>,
     /// The batches that a leader has appended: first offset and end.
     pub(super) appended: Changes<(Offset, Offset)>,
+    /// What the leaders have reported. A replaced leader counts, too, because its producers get acknowledgements.
     pub(super) high_watermark: Changes<Offset>,
     pub(super) last_stable: Changes<Offset>,
     /// The error of a leader's last answer to a producer.
@@ -72,13 +87,6 @@ pub(super) struct PartitionPast {
     pub(super) throttled: BTreeMap<NodeId, Changes<()>>,
     /// The brokers that it is being moved to.
     pub(super) adding: Changes<NodeSet>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Life {
-    Runs,
-    Paused,
-    Down(Stop),
 }
 
 /// How far a consumer has got with the records of its last poll.
@@ -138,9 +146,16 @@ pub(in crate::judge::totals) struct Chronicle {
 }
 
 impl Chronicle {
-    pub(in crate::judge::totals) fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+    /// Takes an event of a node, after the cluster.
+    pub(in crate::judge::totals) fn event(
+        &mut self,
+        at: Instant,
+        node: NodeId,
+        event: &Event,
+        cluster: &Cluster,
+    ) {
         if let Some(id) = event.partition().filter(|it| !it.is_metadata()) {
-            self.partitions.entry(id).or_default().event(at, node, event);
+            self.partitions.entry(id).or_default().event(at, node, id, event, cluster);
         }
         match event {
             Event::ControllerActivated { .. } => self.controller.set(at, node),
@@ -149,11 +164,15 @@ impl Chronicle {
             }
             Event::PodDeleted { .. } => self.node(node).is_deleted.set(at, true),
             Event::RecordFailed { error, .. } => self.node(node).send_error.set(at, *error),
-            Event::TopicDeleted { topic, .. } => {
+            Event::TopicDeleted { topic, .. } if cluster.is_deleted(*topic) => {
                 self.deleted_topics.entry(*topic).or_insert(at);
             }
-            Event::BrokerFenced { broker, active: true, .. } => self.node(*broker).is_fenced.set(at, true),
-            Event::BrokerUnfenced { broker, active: true, .. } => self.node(*broker).is_fenced.set(at, false),
+            Event::BrokerFenced { broker, at: record, .. }
+            | Event::BrokerUnfenced { broker, at: record, .. }
+                if cluster.truth == (*record, node) =>
+            {
+                self.node(*broker).is_fenced.set(at, cluster.broker(*broker).is_some_and(|it| it.fenced));
+            }
             Event::DiskFailed { error, .. } => self.node(node).disk_error.set(at, *error),
             Event::ClientThrottled { of, time } => {
                 let quota = format!("{} of {}", of.quota.with(of.limit), of.shared_by);
@@ -164,8 +183,8 @@ impl Chronicle {
                     self.node(refused).refusal.set(at, why);
                 }
             }
-            Event::PartitionsOwned { partitions, .. } => {
-                self.node(node).owns.set(at, partitions.clone());
+            Event::PartitionsOwned { .. } => {
+                self.note_owned(at, node, cluster);
                 self.node(node).reaches(at, PollStage::Settled);
             }
             Event::StoreRestored { partition, .. } | Event::StoreClosed { partition, .. } => {
@@ -186,18 +205,22 @@ impl Chronicle {
             }
             Event::Delivered { partition, .. } => self.node(node).works_on(at, *partition, true),
             Event::Processed { partition, .. } => self.node(node).works_on(at, *partition, false),
-            Event::GroupStateChanged { group, state, members, .. } => {
-                let group = self.groups.entry(group.clone()).or_default();
-                if group.coordinator.last() != Some(&node) {
-                    group.coordinator.set(at, node);
-                }
-                group.state.set(at, *state);
-                group.members.set(at, members.clone());
+            Event::GroupStateChanged { group, partition, coordinator, .. }
+                if let Some(known) = cluster.groups.group(group)
+                    && known.coordinator == (*partition, *coordinator, node) =>
+            {
+                let past = self.groups.entry(group.clone()).or_default();
+                past.coordinator.change(at, node);
+                past.state.set(at, known.state);
+                past.members.set(at, known.members.clone());
             }
             Event::MemberAdded { group, member, node, .. } => {
                 self.groups.entry(group.clone()).or_default().processes.insert(member.clone(), (*node, at));
             }
-            Event::MemberRemoved { group, member, .. } => {
+            // The cluster's list of members changes only with the group's next state.
+            Event::MemberRemoved { group, member, .. }
+                if cluster.groups.group(group).is_some_and(|known| known.coordinator.2 == node) =>
+            {
                 let members = &mut self.groups.entry(group.clone()).or_default().members;
                 let others =
                     members.last().into_iter().flatten().filter(|it| *it != member).cloned().collect();
@@ -207,19 +230,22 @@ impl Chronicle {
         }
     }
 
-    pub(in crate::judge::totals) fn world(&mut self, at: Instant, event: &WorldEvent) {
+    /// Takes an event of the simulated world, after the cluster.
+    pub(in crate::judge::totals) fn world(&mut self, at: Instant, event: &WorldEvent, cluster: &Cluster) {
         match event {
             WorldEvent::NodeStarted { node } => {
-                self.node(*node).life.set(at, Life::Runs);
+                self.note_life(at, *node, cluster);
                 self.node(*node).is_deleted.set(at, false);
                 self.node(*node).is_starting.set(at, node.role() == NodeRole::Broker);
             }
-            WorldEvent::Resumed { node } => self.node(*node).life.set(at, Life::Runs),
-            WorldEvent::Paused { node } => self.node(*node).life.set(at, Life::Paused),
-            WorldEvent::NodeStopped { node, how, .. } => {
+            WorldEvent::Paused { node } | WorldEvent::Resumed { node } => self.note_life(at, *node, cluster),
+            WorldEvent::NodeStopped { node, lost_disk, .. } => {
+                self.note_life(at, *node, cluster);
+                self.note_owned(at, *node, cluster);
+                if *lost_disk {
+                    self.partitions.iter_mut().for_each(|(id, past)| past.note_end(at, *node, *id, cluster));
+                }
                 let node = self.node(*node);
-                node.life.set(at, Life::Down(*how));
-                node.owns.set(at, Vec::new());
                 node.restored.set(at, Vec::new());
                 node.is_busy.set(at, false);
                 node.unprocessed.clear();
@@ -228,6 +254,17 @@ impl Chronicle {
             WorldEvent::FaultBegan { nodes, .. } => self.victims.push(nodes.clone()),
             _ => {}
         }
+    }
+
+    fn note_life(&mut self, at: Instant, node: NodeId, cluster: &Cluster) {
+        if let Some(life) = cluster.process(node).and_then(Process::life) {
+            self.node(node).life.set(at, life);
+        }
+    }
+
+    fn note_owned(&mut self, at: Instant, node: NodeId, cluster: &Cluster) {
+        let owned = cluster.groups.owner(node).map(|it| it.partitions.clone());
+        self.node(node).owns.set(at, owned.unwrap_or_default());
     }
 
     fn node(&mut self, node: NodeId) -> &mut NodePast {
@@ -302,29 +339,35 @@ impl NodePast {
 }
 
 impl PartitionPast {
-    fn event(&mut self, at: Instant, node: NodeId, event: &Event) {
+    fn event(&mut self, at: Instant, node: NodeId, id: TopicPartition, event: &Event, cluster: &Cluster) {
         match event {
-            Event::LeaderElected { state, at: place, .. }
-            | Event::IsrShrunk { state, at: place, .. }
-            | Event::IsrExpanded { state, at: place, .. }
-            | Event::PartitionChanged { state, at: place, .. }
-                // Every controller reports every record.
-                if self.newest < Some(*place) =>
+            Event::LeaderElected { .. }
+            | Event::IsrShrunk { .. }
+            | Event::IsrExpanded { .. }
+            | Event::PartitionChanged { .. }
+                if let Some(state) = cluster.partition(id).and_then(|it| it.truth.as_ref()) =>
             {
-                self.newest = Some(*place);
-                self.state.set(at, (**state).clone());
+                self.state.change(at, state.clone());
             }
             Event::Appended { role, base, end, .. } => {
-                self.ends.entry(node).or_default().set(at, *end);
+                self.note_end(at, node, id, cluster);
                 if *role == ReplicaRole::Leader {
                     self.appended.set(at, (*base, *end));
                 }
             }
-            Event::Truncated { to: end, .. } | Event::Recovered { end, .. } => self.ends.entry(node).or_default().set(at, *end),
+            Event::Truncated { .. }
+            | Event::Recovered { .. }
+            | Event::LeaderStarted { .. }
+            | Event::FollowerStarted { .. }
+            | Event::ReplicaStopped { .. } => self.note_end(at, node, id, cluster),
             Event::HighWatermarkAdvanced { to, .. } => self.high_watermark.set(at, *to),
             Event::LastStableOffsetAdvanced { to, .. } => self.last_stable.set(at, *to),
-            Event::TransactionBegan { first, .. } if self.last_stable.0.is_empty() => self.last_stable.set(at, *first),
-            Event::ProduceAnswered { error, .. } if self.refusal.last().unwrap_or(&None) != error => self.refusal.set(at, *error),
+            Event::TransactionBegan { first, .. } if self.last_stable.0.is_empty() => {
+                self.last_stable.set(at, *first)
+            }
+            Event::ProduceAnswered { error, .. } if self.refusal.last().unwrap_or(&None) != error => {
+                self.refusal.set(at, *error)
+            }
             Event::MetadataLearned { leader, .. } => self.believed.entry(node).or_default().set(at, *leader),
             Event::Delivered { offset, .. } => self.reads(at, node, *offset, Offset(offset.0 + 1)),
             Event::ProgramFetched { from, to, .. } => self.reads(at, node, *from, *to),
@@ -332,10 +375,20 @@ impl PartitionPast {
             Event::ReplicasMoved { moved, active: true, .. } => {
                 // A controller on ZooKeeper does not say which replicas are new.
                 let is_new = |it: &NodeId| self.state.last().is_some_and(|state| !state.isr.contains(*it));
-                let adding = if moved.adding.is_empty() { moved.replicas.iter().copied().filter(is_new).collect() } else { moved.adding.clone() };
+                let adding = if moved.adding.is_empty() {
+                    moved.replicas.iter().copied().filter(is_new).collect()
+                } else {
+                    moved.adding.clone()
+                };
                 self.adding.set(at, adding);
             }
             _ => {}
+        }
+    }
+
+    fn note_end(&mut self, at: Instant, node: NodeId, id: TopicPartition, cluster: &Cluster) {
+        if let Some(replica) = cluster.replica(node, id) {
+            self.ends.entry(node).or_default().change(at, replica.end);
         }
     }
 

@@ -2,11 +2,11 @@
 
 use trial_model::{event::HaltReason, time::Instant, units::NodeId};
 
-use super::{
-    Past,
-    chronicle::{Life, NodePast},
+use super::{Past, chronicle::NodePast};
+use crate::{
+    judge::state::Life,
+    trace::{fault_record::FaultRecord, world_event::Stop},
 };
-use crate::trace::{fault_record::FaultRecord, world_event::Stop};
 
 impl Past<'_> {
     /// The fault that has ended a process at this moment.

@@ -5,11 +5,8 @@ use trial_model::{
     units::{NodeId, TopicPartition},
 };
 
-use super::{
-    Past,
-    chronicle::{Life, PartitionPast},
-};
-use crate::{trace::names::is_internal, world::disk::DiskUsage};
+use super::{Past, chronicle::PartitionPast};
+use crate::{judge::state::Life, trace::names::is_internal, world::disk::DiskUsage};
 
 /// The usage of a server's fullest disk.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,9 +4,9 @@ use trial_model::{time::Instant, units::NodeId};
 
 use super::{
     ClientRecords, Hindrance, Hold, LongWait, Past, WaitedRecord,
-    chronicle::Life,
     waiting::{Record, Waiting},
 };
+use crate::judge::state::Life;
 
 /// A wait is looked at in so many moments.
 const LOOKS: u64 = 500;

@@ -9,11 +9,8 @@ use trial_model::{
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
 
-use super::{
-    ClientRecords, Hindrance, Past,
-    chronicle::{GroupPast, Life},
-};
-use crate::judge::history::SendOutcome;
+use super::{ClientRecords, Hindrance, Past, chronicle::GroupPast};
+use crate::judge::{history::SendOutcome, state::Life};
 
 /// A follower that lacks a younger record holds nothing up.
 const REPLICATION: Duration = Duration::from_millis(10);

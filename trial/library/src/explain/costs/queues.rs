@@ -8,8 +8,12 @@ use trial_model::{
     units::{NodeId, TopicPartition},
 };
 use trial_sim::{
-    judge::totals::queued::{QueueStall, RequestHistory},
-    trace::{names::RunNames, world_event::WorldEvent},
+    check::JudgeSetup,
+    judge::{
+        state::Cluster,
+        totals::queued::{QueueStall, RequestHistory},
+    },
+    trace::names::RunNames,
 };
 
 use crate::explain::record::{CausalTrace, EventSource};
@@ -45,17 +49,12 @@ impl FencedInQueue {
         id: TopicPartition,
         wait: &Range<Instant>,
     ) -> Option<FencedInQueue> {
-        let (mut deposed, mut silent) = (None, Vec::new());
+        // Only the processes of brokers matter, and those need no setup.
+        let (mut deposed, mut cluster) = (None, Cluster::new(&JudgeSetup::default()));
         let entries = record.entries.iter().enumerate().take_while(|(_, entry)| entry.at < wait.end);
         for (nth, entry) in entries {
-            match &entry.what {
-                EventSource::Done(WorldEvent::NodeStopped { node, .. } | WorldEvent::Paused { node }) => {
-                    silent.push(*node);
-                }
-                EventSource::Done(WorldEvent::NodeStarted { node } | WorldEvent::Resumed { node }) => {
-                    silent.retain(|it| it != node);
-                }
-                _ => {}
+            if let EventSource::Done(event) = &entry.what {
+                cluster.world(entry.at, event);
             }
             match entry.event() {
                 Some((_, Event::LeaderElected { partition, from, active: true, .. })) if *partition == id => {
@@ -63,7 +62,7 @@ impl FencedInQueue {
                 }
                 // The same decision takes the broker's partitions from it first.
                 Some((controller, Event::BrokerFenced { broker, active: true, .. }))
-                    if deposed == Some((*broker, entry.at)) && !silent.contains(broker) =>
+                    if deposed == Some((*broker, entry.at)) && cluster.silent_since(*broker).is_none() =>
                 {
                     let stall = history.stall(controller, entry.at);
                     if let Some(stall) = stall.filter(|it| wait.start <= it.during.end + AFTERMATH) {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use trial_model::{event::EventKind, time::Instant, units::NodeRole};
 use trial_sim::{
     Run, Scenario,
-    check::Violation,
+    check::{JudgeSetup, Violation},
     judge::totals::ClientTotals,
     trace::{InputKind, is_chatter, names::RunNames, world_line},
 };
@@ -23,7 +23,7 @@ pub use self::{
 };
 use crate::{
     explain::{
-        Case, CausalTrace, EventSource, TraceEntry, event_text, recorded,
+        Case, CausalTrace, EventSource, TraceEntry, event_text, recorded, setup_of,
         sheet::{Sheet, hanging},
     },
     report::{
@@ -38,6 +38,8 @@ pub struct Side {
     pub record: CausalTrace,
     /// The names of nodes and topics.
     pub names: RunNames,
+    /// The nodes and topics of its scenario.
+    pub setup: JudgeSetup,
     /// The violation that a report about the run explains. `None` if no check fails.
     pub violation: Option<Violation>,
     /// The first digits of its digest.
@@ -54,13 +56,16 @@ impl Side {
         let (run, record) = recorded(scenario, seed, None);
         let Run { digest, ref names, ref violations, .. } = run;
         let (names, violation, clients) = (names.clone(), violations.first().cloned(), run.clients.clone());
+        let setup = setup_of(scenario);
         match violation.is_some().then(|| Case::from(scenario, run, record.clone())).flatten() {
             Some(case) => {
                 let wrong_at = case.wrong.as_ref().map(|wrong| wrong.at);
                 let violation = Some(case.violation);
-                Side { record, names, violation, digest: digest.to_string(), clients, wrong_at }
+                Side { record, names, setup, violation, digest: digest.to_string(), clients, wrong_at }
             }
-            None => Side { record, names, violation, digest: digest.to_string(), clients, wrong_at: None },
+            None => {
+                Side { record, names, setup, violation, digest: digest.to_string(), clients, wrong_at: None }
+            }
         }
     }
 }
@@ -116,7 +121,7 @@ pub fn compare(a: &Side, b: &Side, moment: Option<Moment>, kind: Option<EventKin
     let wrong = b.wrong_at.or(a.wrong_at).map(Moment::Time);
     let usual = wrong.or(parting.as_ref().map(|parting| Moment::Event(parting.same)));
     let moment = moment.or(usual).unwrap_or(Moment::Time(Instant::FOREVER));
-    let (one, other) = (State::at(&a.record, &a.names, moment), State::at(&b.record, &b.names, moment));
+    let [one, other] = [a, b].map(|side| State::at(&side.record, &side.names, &side.setup, moment));
     let state = facts_apart((a, &one), (b, &other));
     let runs = [(&a.record, &a.names), (&b.record, &b.names)];
     let only = parting.as_ref().map_or(Vec::new(), |parting| only_one(runs, parting.same, kind));

@@ -1,13 +1,19 @@
 //! The state of every node at one moment of a run, according to its own events.
+//!
+//! Processes and logs are read from [`Cluster`]. Each of the other facts is what the node has last said about it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::{Event, ReplicaRole},
     time::Instant,
     units::{NodeId, Offset, ProducerId, TopicPartition},
 };
-use trial_sim::trace::{names::RunNames, world_event::WorldEvent};
+use trial_sim::{
+    check::JudgeSetup,
+    judge::state::{Cluster, Life, Process, Replica},
+    trace::{names::RunNames, world_event::WorldEvent},
+};
 
 use crate::explain::{CausalTrace, EventSource};
 
@@ -52,31 +58,80 @@ impl Moment {
 pub type Key = (NodeId, Option<TopicPartition>, &'static str);
 
 /// All facts that nodes have reported about themselves and that still hold.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct State {
+    /// The cluster at that moment.
+    pub cluster: Cluster,
+    /// The facts in the memory of processes.
     facts: BTreeMap<Key, String>,
+    /// The offsets that nodes have reported of the logs on their disks.
+    logs: BTreeSet<(NodeId, TopicPartition, LogOffset)>,
     producers: BTreeMap<(NodeId, TopicPartition), BTreeMap<ProducerId, String>>,
 }
 
-/// The facts that a node keeps when its process ends, because they are on its disk.
-const ON_DISK: [&str; 4] = ["log start", "log end", "written", "flushed"];
+/// An offset of a replica's log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum LogOffset {
+    Start,
+    End,
+    Written,
+    Flushed,
+}
+
+impl LogOffset {
+    fn name(self) -> &'static str {
+        match self {
+            LogOffset::Start => "log start",
+            LogOffset::End => "log end",
+            LogOffset::Written => "written",
+            LogOffset::Flushed => "flushed",
+        }
+    }
+
+    fn of(self, replica: &Replica) -> Offset {
+        match self {
+            LogOffset::Start => replica.start,
+            LogOffset::End => replica.end,
+            LogOffset::Written => replica.written,
+            LogOffset::Flushed => replica.flushed,
+        }
+    }
+}
 
 impl State {
     /// The state at a moment of a record.
-    pub fn at(record: &CausalTrace, names: &RunNames, moment: Moment) -> State {
-        let mut state = State::default();
+    pub fn at(record: &CausalTrace, names: &RunNames, setup: &JudgeSetup, moment: Moment) -> State {
+        let (facts, logs, producers) = Default::default();
+        let mut state = State { cluster: Cluster::new(setup), facts, logs, producers };
         for entry in &record.entries[..moment.entries(record)] {
             match &entry.what {
-                EventSource::Done(event) => state.world(event),
-                EventSource::Stated { node, event, .. } => state.stated(names, *node, event),
+                EventSource::Done(event) => {
+                    state.cluster.world(entry.at, event);
+                    state.world(event);
+                }
+                EventSource::Stated { node, event, .. } => {
+                    state.cluster.apply(entry.at, *node, event);
+                    state.stated(names, *node, event);
+                }
             }
         }
         state
     }
 
+    /// The nodes that have a log of a partition.
+    pub fn replicas(&self, partition: TopicPartition) -> impl Iterator<Item = NodeId> {
+        let logs =
+            self.logs.iter().filter(move |(_, id, offset)| (*id, *offset) == (partition, LogOffset::End));
+        logs.map(|(node, ..)| *node)
+    }
+
     /// The facts, in order: by node, then partition, then fact.
     pub fn facts(&self) -> BTreeMap<Key, String> {
         let mut facts = self.facts.clone();
+        for &(node, partition, offset) in &self.logs {
+            if let Some(replica) = self.cluster.replica(node, partition) {
+                facts.insert((node, Some(partition), offset.name()), offset.of(replica).to_string());
+            }
+        }
         for ((node, partition), producers) in &self.producers {
             let all: Vec<String> = producers.iter().map(|(id, last)| format!("{id}: {last}")).collect();
             if !all.is_empty() {
@@ -90,16 +145,9 @@ impl State {
         self.facts.insert((node, partition, what), value);
     }
 
-    /// The log of a replica ends at `end` now. What lies behind it is no longer on the disk.
-    fn shorten(&mut self, node: NodeId, partition: TopicPartition, end: Offset) {
-        self.set(node, Some(partition), "log end", end.to_string());
-        for what in ["written", "flushed"] {
-            if let Some(known) = self.facts.get_mut(&(node, Some(partition), what))
-                && known.parse().is_ok_and(|known: u64| known > end.0)
-            {
-                *known = end.to_string();
-            }
-        }
+    /// From now on, this offset of a log is among the facts.
+    fn show(&mut self, node: NodeId, partition: TopicPartition, offset: LogOffset) {
+        self.logs.insert((node, partition, offset));
     }
 
     fn drop(&mut self, node: NodeId, partition: Option<TopicPartition>, what: &'static str) {
@@ -107,63 +155,63 @@ impl State {
     }
 
     fn world(&mut self, event: &WorldEvent) {
-        match event {
-            WorldEvent::NodeStarted { node } => self.set(*node, None, "process", "up".into()),
-            WorldEvent::NodeStopped { node, lost_disk, .. } => {
-                self.facts.retain(|(of, _, what), _| of != node || (!lost_disk && ON_DISK.contains(what)));
-                self.producers.retain(|(of, _), _| of != node);
-                self.set(*node, None, "process", "down".into());
+        let node = match *event {
+            WorldEvent::NodeStarted { node } | WorldEvent::Paused { node } | WorldEvent::Resumed { node } => {
+                node
             }
-            WorldEvent::Paused { node } => self.set(*node, None, "process", "stands still".into()),
-            WorldEvent::Resumed { node } => self.set(*node, None, "process", "up".into()),
-            _ => {}
-        }
+            WorldEvent::NodeStopped { node, lost_disk, .. } => {
+                self.facts.retain(|(of, ..), _| *of != node);
+                self.producers.retain(|(of, _), _| *of != node);
+                self.logs.retain(|(of, ..)| *of != node || !lost_disk);
+                node
+            }
+            _ => return,
+        };
+        let process = match self.cluster.process(node).and_then(Process::life) {
+            Some(Life::Runs) => "up",
+            Some(Life::Paused) => "stands still",
+            Some(Life::Down(_)) | None => "down",
+        };
+        self.set(node, None, "process", process.into());
     }
 
     fn stated(&mut self, names: &RunNames, node: NodeId, event: &Event) {
         let name = |node: &Option<NodeId>| node.map_or("nobody".into(), |node| names.node_name(node));
         match event {
-            Event::LeaderStarted { partition, epoch, log_end, high_watermark, isr } => {
+            Event::LeaderStarted { partition, epoch, high_watermark, isr, .. } => {
                 let id = Some(*partition);
                 self.set(node, id, "role", format!("leader, epoch {epoch}"));
-                self.set(node, id, "log end", log_end.to_string());
+                self.show(node, *partition, LogOffset::End);
                 self.set(node, id, "high watermark", high_watermark.to_string());
                 self.set(node, id, "in-sync set", isr.to_string());
                 self.drop(node, id, "ISR proposed");
             }
-            Event::FollowerStarted { partition, epoch, leader, log_end } => {
+            Event::FollowerStarted { partition, epoch, leader, .. } => {
                 let id = Some(*partition);
                 self.set(node, id, "role", format!("follower of {}, epoch {epoch}", name(leader)));
-                self.set(node, id, "log end", log_end.to_string());
+                self.show(node, *partition, LogOffset::End);
                 self.drop(node, id, "in-sync set");
                 self.drop(node, id, "ISR proposed");
             }
             Event::ReplicaStopped { partition, deleted } => {
-                self.facts.retain(|(of, id, what), _| {
-                    *of != node || *id != Some(*partition) || (!deleted && ON_DISK.contains(what))
-                });
+                self.facts.retain(|(of, id, _), _| (*of, *id) != (node, Some(*partition)));
+                self.logs.retain(|(of, id, _)| (*of, *id) != (node, *partition) || !deleted);
             }
-            Event::Appended { partition, role, end, producer, .. } => {
-                self.set(node, Some(*partition), "log end", end.to_string());
+            Event::Appended { partition, role, producer, .. } => {
+                self.show(node, *partition, LogOffset::End);
                 if let (Some(stamp), ReplicaRole::Leader | ReplicaRole::Follower) = (producer, role) {
                     let last = format!("epoch {} sequence {}", stamp.epoch, stamp.base_sequence);
                     self.producers.entry((node, *partition)).or_default().insert(stamp.id, last);
                 }
             }
-            Event::Written { partition, end } => {
-                self.set(node, Some(*partition), "written", end.to_string());
+            Event::Written { partition, .. } => self.show(node, *partition, LogOffset::Written),
+            Event::Flushed { partition, .. } => self.show(node, *partition, LogOffset::Flushed),
+            Event::Truncated { partition, .. } => self.show(node, *partition, LogOffset::End),
+            Event::Recovered { partition, .. } => {
+                self.show(node, *partition, LogOffset::Start);
+                self.show(node, *partition, LogOffset::End);
             }
-            Event::Flushed { partition, end } => {
-                self.set(node, Some(*partition), "flushed", end.to_string());
-            }
-            Event::Truncated { partition, to, .. } => self.shorten(node, *partition, *to),
-            Event::Recovered { partition, start, end, .. } => {
-                self.set(node, Some(*partition), "log start", start.to_string());
-                self.shorten(node, *partition, *end);
-            }
-            Event::LogStartMoved { partition, to, .. } => {
-                self.set(node, Some(*partition), "log start", to.to_string());
-            }
+            Event::LogStartMoved { partition, .. } => self.show(node, *partition, LogOffset::Start),
             Event::HighWatermarkAdvanced { partition, to, .. }
             | Event::HighWatermarkAdopted { partition, to, .. }
             | Event::HighWatermarkRestored { partition, to } => {
