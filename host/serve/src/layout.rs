@@ -89,7 +89,7 @@ impl Layout {
     /// Nodes start with such settings nevertheless: scenarios may have them.
     pub fn check_settings(&self) -> Result<(), String> {
         for (id, config) in &self.brokers {
-            if let Some(order) = config.time_orders().into_iter().find(|order| !order.holds()) {
+            if let Some(order) = config.broken_orders().first() {
                 return Err(format!("{id} cannot start: {order}"));
             }
         }

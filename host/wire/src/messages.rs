@@ -2,9 +2,8 @@
 //!
 //! The model's nodes answer with an error code. What was wrong follows from the code and the request.
 
-use trial_model::config::BrokerConfig;
 use trial_model::{
-    config::{ConfigError, ConfigType, TopicConfig},
+    config::{BrokenOrder, BrokerConfig, ConfigError, ConfigType, TopicConfig},
     protocol::{
         ErrorCode, Request, TopicName,
         configs::{ConfigChange, ConfigOwner},
@@ -326,9 +325,9 @@ fn wrong_settings<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>) -> Opt
         }
         let _ = config.set(key, value);
     }
-    let (min, max) = (config.min_compaction_lag_ms.as_millis(), config.max_compaction_lag_ms.as_millis());
-    (min > max)
-        .then(|| format!("min.compaction.lag.ms ({min}) is greater than max.compaction.lag.ms ({max})."))
+    let BrokenOrder { smaller, larger, may_be_equal, .. } = *config.broken_orders().first()?;
+    let is = if may_be_equal { "is greater than" } else { "is not less than" };
+    Some(format!("{} ({}) {is} {} ({}).", smaller.key, smaller.value, larger.key, larger.value))
 }
 
 fn wrong_setting(key: &str, value: &str) -> Option<String> {

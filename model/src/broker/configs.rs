@@ -172,7 +172,7 @@ impl Broker {
                 .get(key.name)
                 .map(|value| value_from(key.name, value.clone(), ConfigOrigin::Topic));
             let mut all: Vec<ConfigSynonym> = own.into_iter().collect();
-            match TopicConfig::broker_key(key.name) {
+            match key.broker_key {
                 Some(key) => all.extend(self.broker_values(key)),
                 None => {
                     let default = TopicConfig::default().get(key.name).unwrap_or_default();

@@ -18,7 +18,7 @@ impl BrokerConfig {
     pub fn is_dynamic(key: &str) -> bool {
         BrokerConfig::is_throttle(key)
             || DYNAMIC.contains(&key) && BrokerConfig::KEYS.iter().any(|known| known.name == key)
-            || TopicConfig::KEYS.iter().any(|of_topic| TopicConfig::broker_key(of_topic.name) == Some(key))
+            || TopicConfig::KEYS.iter().any(|of_topic| of_topic.broker_key == Some(key))
     }
 
     /// Whether a key limits the rate of replicas that move.

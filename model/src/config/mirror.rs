@@ -27,9 +27,11 @@ config! {
         refresh_topics_interval_seconds: u64, "refresh.topics.interval.seconds", 600, 1, INT, "how often new topics and partitions are looked for";
         sync_topic_configs_enabled: bool, "sync.topic.configs.enabled", true, 0, 0, "whether changed topic settings are copied";
         sync_topic_configs_interval_seconds: u64, "sync.topic.configs.interval.seconds", 600, 1, INT, "how often changed topic settings are copied";
-        offset_flush_interval_ms: Duration, "offset.flush.interval.ms", ms(60_000), 1, LONG, "how often the mirror stores how far it has copied. After a crash it copies the rest again";
+        offset_flush_interval_ms: Duration, "offset.flush.interval.ms", ms(60_000), 1, LONG, "how often the mirror stores how far it has copied. After a crash it copies the rest again",
+            drawn [100, 1_000] in Base(1);
         offset_flush_timeout_ms: Duration, "offset.flush.timeout.ms", ms(5_000), 0, LONG, "how long a shutdown waits for acknowledgements";
-        offset_lag_max: u64, "offset.lag.max", 100, 0, LONG, "after how many records the mirror notes which offsets belong together. A group may read so many again after a failover";
+        offset_lag_max: u64, "offset.lag.max", 100, 0, LONG, "after how many records the mirror notes which offsets belong together. A group may read so many again after a failover",
+            drawn [0, 5, 20] in Base(2);
         refresh_groups_enabled: bool, "refresh.groups.enabled", true, 0, 0, "whether new groups are looked for";
         refresh_groups_interval_seconds: u64, "refresh.groups.interval.seconds", 600, 1, INT, "how often new groups are looked for. A group counts once it has committed an offset";
         emit_checkpoints_enabled: bool, "emit.checkpoints.enabled", true, 0, 0, "whether the committed offsets of groups are translated";

@@ -8,10 +8,12 @@ config! {
         authorizer_class_name: TextSetting, "authorizer.class.name", TextSetting::default(), 0, 0, "any text turns the authorizer on, which decides like Kafka's StandardAuthorizer";
         super_users: TextSetting, "super.users", TextSetting::default(), 0, 0, "the principals that may do everything, with semicolons between them";
         allow_everyone_if_no_acl_found: bool, "allow.everyone.if.no.acl.found", false, 0, 0, "whether everyone may use a resource that no ACL covers";
-        connections_max_reauth_ms: Duration, "connections.max.reauth.ms", ms(0), 0, LONG, "after how long a client of SASL must authenticate again (KIP-368); 0 for never";
+        connections_max_reauth_ms: Duration, "connections.max.reauth.ms", ms(0), 0, LONG, "after how long a client of SASL must authenticate again (KIP-368); 0 for never",
+            drawn [0, 0, 2_000, 6_000];
         connection_failed_authentication_delay_ms: Duration, "connection.failed.authentication.delay.ms", ms(100), 0, INT, "how long a server waits before it tells a client that authentication has failed";
         sasl_server_max_receive_size: u32, "sasl.server.max.receive.size", 512 << 10, 0, INT, "how large a request may be before authentication";
-        sasl_oauthbearer_clock_skew_seconds: u32, "sasl.oauthbearer.clock.skew.seconds", 30, 0, INT, "how long after its end a token is still accepted";
+        sasl_oauthbearer_clock_skew_seconds: u32, "sasl.oauthbearer.clock.skew.seconds", 30, 0, INT, "how long after its end a token is still accepted",
+            drawn [2, 30];
     }
 }
 

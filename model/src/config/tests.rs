@@ -252,10 +252,119 @@ fn the_limits_of_modern_groups_count_once_they_are_changed() {
     let mut config = BrokerConfig::default();
     let mut holds_with = |key: &str, value: &str| {
         config.set(key, value).expect("the value is permitted");
-        config.time_orders().iter().all(|order| order.holds())
+        config.broken_orders().is_empty()
     };
     assert!(holds_with("group.consumer.heartbeat.interval.ms", "500"));
     assert!(!holds_with("group.consumer.min.heartbeat.interval.ms", "501"));
     assert!(holds_with("group.consumer.min.heartbeat.interval.ms", "500"));
     assert!(!holds_with("group.consumer.max.session.timeout.ms", "44999"));
+}
+
+/// A table of keys, and whether its configuration accepts a value for a key.
+struct Table {
+    keys: &'static [ConfigKey],
+    accepts: fn(&str, &str) -> bool,
+}
+
+macro_rules! tables {
+    ($($name:ident)*) => {
+        [$(Table { keys: $name::KEYS, accepts: |key, text| $name::default().set(key, text).is_ok() },)*]
+    };
+}
+
+const TABLES: [Table; 8] = tables!(
+    BrokerConfig ControllerConfig TopicConfig ProducerConfig ConsumerConfig MirrorConfig SecurityConfig ZooKeeperConfig
+);
+
+#[test]
+fn relations_name_keys_that_exist_and_are_numbers() {
+    use Relation::*;
+    let is_number = |keys: &[ConfigKey], name: &str| {
+        let numbers = [ConfigType::Short, ConfigType::Int, ConfigType::Long];
+        keys.iter().any(|key| key.name == name && numbers.contains(&key.kind))
+    };
+    for Table { keys, .. } in TABLES {
+        for key in keys {
+            for relation in key.relations {
+                let (table, others) = match *relation {
+                    Below(other) | AtMost(other) | AtMostOrNoted(other, _) | WellAbove(other, _) => {
+                        (keys, [other; 2])
+                    }
+                    AtLeastSum(first, second) => (keys, [first, second]),
+                    GroupLimits(min, max) | ShareLimits(min, max) => (BrokerConfig::KEYS, [min, max]),
+                    AllowedFrom(other) | AllowedUpTo(other) | WellAboveOfBrokers(other, _) => {
+                        (BrokerConfig::KEYS, [other; 2])
+                    }
+                };
+                let exist = others.iter().all(|other| is_number(table, other));
+                assert!(is_number(keys, key.name) && exist, "{}: {relation:?}", key.name);
+            }
+        }
+    }
+}
+
+#[test]
+fn drawn_values_are_valid_and_a_set_has_each_turn_once() {
+    for Table { keys, accepts } in TABLES {
+        for key in keys {
+            for draw in key.draws {
+                assert!(
+                    draw.values.iter().all(|value| accepts(key.name, &value.to_string())),
+                    "{}",
+                    key.name
+                );
+                for turn in draw.turns {
+                    let set = turn.set.keys(keys);
+                    assert!(set.iter().zip(1..).all(|(drawn, nth)| drawn.nth == nth), "{set:?}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_key_is_drawn_by_its_name_from_its_first_values() {
+    let key = "log.flush.scheduler.interval.ms";
+    assert_eq!(drawn_values(BrokerConfig::KEYS, key), [50, 300, 1_000]);
+    assert_eq!(
+        DrawSet::Hurried.keys(BrokerConfig::KEYS)[2],
+        DrawnKey { name: key, values: &[200, 1_000], nth: 3 }
+    );
+}
+
+#[test]
+fn orders_are_broken_only_beyond_their_bounds() {
+    let broken = |key: &str, value: &str| {
+        let mut config = BrokerConfig::default();
+        config.set(key, value).expect("the value is permitted");
+        config.broken_orders().iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
+    };
+    assert_eq!(broken("group.share.heartbeat.interval.ms", "44999"), "");
+    assert_eq!(
+        broken("group.share.heartbeat.interval.ms", "45000"),
+        "`group.share.heartbeat.interval.ms` (45000) must be below `group.share.session.timeout.ms` (45000)"
+    );
+    assert_eq!(broken("replica.lag.time.max.ms", "500"), "");
+    assert_eq!(
+        broken("replica.lag.time.max.ms", "499"),
+        "`replica.fetch.wait.max.ms` (500) must not be above `replica.lag.time.max.ms` (499): idle followers would \
+         leave the ISR again and again"
+    );
+}
+
+#[test]
+fn a_delivery_timeout_covers_the_linger_and_one_request() {
+    let broken =
+        |millis| ProducerConfig { delivery_timeout_ms: ms(millis), ..Default::default() }.broken_sums();
+    assert_eq!(broken(30_005), []);
+    let parts = ["linger.ms", "request.timeout.ms"];
+    assert_eq!(broken(30_004), [BrokenSum { key: "delivery.timeout.ms", parts, least: 30_005 }]);
+}
+
+#[test]
+fn the_counts_of_share_groups_keep_the_default_limits_too() {
+    let keeps = |count| {
+        BrokerConfig { group_share_delivery_count_limit: count, ..Default::default() }.keeps_share_limits()
+    };
+    assert!(keeps(2) && keeps(10) && !keeps(11));
 }

@@ -177,6 +177,12 @@ impl FlushInterval {
     }
 }
 
+impl From<Option<Duration>> for FlushInterval {
+    fn from(time: Option<Duration>) -> FlushInterval {
+        FlushInterval::after(time)
+    }
+}
+
 impl ConfigValue for FlushInterval {
     const KIND: ConfigType = ConfigType::Long;
     fn parse(text: &str) -> Option<Self> {

@@ -10,8 +10,10 @@ config! {
         sync_limit: u32, "syncLimit", 5, 1, 10_000, "after how many ticks of silence a leader and a follower give each other up";
         min_session_timeout: Option<Duration>, "minSessionTimeout", None, 1, INT, "the least session timeout that a client gets; -1 for 2 ticks";
         max_session_timeout: Option<Duration>, "maxSessionTimeout", None, 1, INT, "the greatest session timeout that a client gets; -1 for 20 ticks";
-        snap_count: u32, "snapCount", 100_000, 2, INT, "after how many transactions at most a snapshot is written; the seed chooses between half and all of them";
-        commit_log_count: u32, "commitLogCount", 500, 0, INT, "how many transactions before its snapshot a leader can still send; a follower that lacks more gets the snapshot";
+        snap_count: u32, "snapCount", 100_000, 2, INT, "after how many transactions at most a snapshot is written; the seed chooses between half and all of them",
+            drawn [4, 10, 40] in Base(1);
+        commit_log_count: u32, "commitLogCount", 500, 0, INT, "how many transactions before its snapshot a leader can still send; a follower that lacks more gets the snapshot",
+            drawn [0, 0, 5] in Base(2);
         max_notification_interval: Duration, "fastleader.maxNotificationInterval", ms(60_000), 1, INT, "the greatest time between two votes of a server that finds no leader";
         container_check_interval: Duration, "znode.container.checkIntervalMs", ms(60_000), 1, INT, "how often the leader deletes the containers whose last child is gone; at most twice a tick";
     }

@@ -134,7 +134,7 @@ fn records_of(owner: &ConfigOwner, before: &Settings, after: &Settings) -> Resul
         };
         config.set(of_broker.ok_or(error)?, value).map_err(|_| error)?;
     }
-    if config.time_orders().iter().any(|order| !order.holds()) || !config.keeps_share_limits() {
+    if !config.broken_orders().is_empty() || !config.keeps_share_limits() {
         return Err(ErrorCode::InvalidConfig);
     }
     let changed = after.keys().filter(|key| before.get(*key) != after.get(*key));
@@ -247,9 +247,7 @@ pub(super) fn effective(view: View<'_>, own: &Settings) -> Vec<ConfigSynonym> {
 /// The current words of a list setting. If it is not set, the words of its default. Fails with
 /// `InvalidConfig` if the setting is not a list.
 fn list_of(settings: &Settings, key: &str) -> Result<Vec<String>, ErrorCode> {
-    let known = TopicConfig::KEYS
-        .iter()
-        .find(|known| known.name == key || TopicConfig::broker_key(known.name) == Some(key));
+    let known = TopicConfig::KEYS.iter().find(|known| known.name == key || known.broker_key == Some(key));
     if known.is_none_or(|known| known.kind != ConfigType::List) {
         return Err(ErrorCode::InvalidConfig);
     }

@@ -141,8 +141,7 @@ pub(super) fn check_config<'a>(
     if scratch.remote_storage_enable {
         return Err(ErrorCode::InvalidConfig);
     }
-    // KIP-354: a record must not become due for compaction before it may be compacted.
-    if scratch.max_compaction_lag_ms < scratch.min_compaction_lag_ms {
+    if !scratch.broken_orders().is_empty() {
         return Err(ErrorCode::InvalidConfig);
     }
     Ok(())

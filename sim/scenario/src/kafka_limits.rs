@@ -1,5 +1,7 @@
 //! What a scenario cannot have on Apache Kafka's own servers.
 
+use trial_model::config::{BrokerConfig, KafkaRange};
+
 use super::{
     Scenario,
     file::{Action, ClusterChange, ClusterStart, Config, DiskErrorKind, Expect, Kafka},
@@ -17,12 +19,7 @@ const KEYS_OF_THE_MODEL: [&str; 7] = [
     "producer.ids.block.size",
     "transaction.first.producer.epoch",
 ];
-/// Keys for which the model takes lower values than Kafka, with Kafka's least.
-const LEAST_VALUES: [(&str, u64); 2] =
-    [("group.consumer.regex.refresh.interval.ms", 10_000), ("log.segment.bytes", 1 << 20)];
 
-const LAG: &str = "replica.lag.time.max.ms";
-const FETCH_WAIT: &str = "replica.fetch.wait.max.ms";
 const QUORUM_WAIT: &str = "controller.quorum.fetch.max.wait.ms";
 /// Kafka's `MAX_FETCH_WAIT_MS`.
 const QUORUM_WAIT_OF_KAFKA: u64 = 500;
@@ -58,13 +55,6 @@ fn is_hidden(kind: TriggerKind) -> bool {
 
 const HIDDEN: &str = "Kafka's servers do not show this event";
 
-/// The same for the topics that brokers create by themselves in a start under load.
-const LEAST_UNDER_LOAD: [(&str, u64); 3] = [
-    ("offsets.topic.segment.bytes", 1 << 20),
-    ("transaction.state.log.segment.bytes", 1 << 20),
-    ("share.coordinator.state.topic.segment.bytes", 1 << 20),
-];
-
 fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &mut Vec<Refused>) {
     let mut note = |key: &str, what, why| left_out.push(refused(&[path, &[key]].concat(), what, why));
     // A timeout that only a shorter wait keeps from expiring gets the same margin over Kafka's wait.
@@ -80,10 +70,14 @@ fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &
     for key in KEYS_OF_THE_MODEL.into_iter().filter(|key| config.remove(*key).is_some()) {
         note(key, format!("the key {key}"), "only the model has it".into());
     }
-    for (key, least) in LEAST_VALUES
-        .into_iter()
-        .chain(LEAST_UNDER_LOAD.into_iter().filter(|_| start == ClusterStart::UnderLoad))
-    {
+    for row in BrokerConfig::KEYS {
+        let (key, least) = match row.in_kafka {
+            Some(KafkaRange::AtLeast(least)) => (row.name, least),
+            Some(KafkaRange::AtLeastUnderLoad(least)) if start == ClusterStart::UnderLoad => {
+                (row.name, least)
+            }
+            _ => continue,
+        };
         if let Some(value) =
             config.get_mut(key).filter(|it| it.0.trim().parse::<u64>().is_ok_and(|it| it < least))
         {
@@ -91,9 +85,18 @@ fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &
             *value = Setting(least.to_string());
         }
     }
-    if let Some(lag) = number(config, LAG).filter(|lag| *lag < number(config, FETCH_WAIT).unwrap_or(500)) {
-        note(LAG, format!("a {FETCH_WAIT} above {lag}"), format!("Kafka wants at most {LAG}"));
-        config.insert(FETCH_WAIT.into(), Setting(lag.to_string()));
+    // The model starts with these in the wrong order, and Kafka does not.
+    let mut broker = BrokerConfig::default();
+    for (key, value) in &*config {
+        // A key that only controllers have is in no such order.
+        let _ = broker.set(key, &value.0);
+    }
+    for order in broker.broken_orders() {
+        let (smaller, larger, most) = (order.smaller.key, order.larger.key, order.larger.value);
+        if order.noted.is_some() && config.contains_key(larger) {
+            note(larger, format!("a {smaller} above {most}"), format!("Kafka wants at most {larger}"));
+            config.insert(smaller.into(), Setting(most.to_string()));
+        }
     }
 }
 

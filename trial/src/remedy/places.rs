@@ -2,12 +2,24 @@
 
 use serde_json::{Value, json};
 use trial_model::config::{
-    BrokerConfig, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, SecurityConfig,
+    BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, SecurityConfig,
     TopicConfig, ZooKeeperConfig,
 };
 use trial_sim::acted::SettingScope::{self, *};
 
 const SECOND: &str = "/second_cluster";
+
+/// The scopes that have Kafka's keys, each with its keys.
+pub const TABLES: [(SettingScope, &[ConfigKey]); 8] = [
+    (Broker, BrokerConfig::KEYS),
+    (Controller, ControllerConfig::KEYS),
+    (Zookeeper, ZooKeeperConfig::KEYS),
+    (Topic, TopicConfig::KEYS),
+    (Producer, ProducerConfig::KEYS),
+    (Consumer, ConsumerConfig::KEYS),
+    (Security, SecurityConfig::KEYS),
+    (Mirror, MirrorConfig::KEYS),
+];
 
 /// An object of a scenario that has settings, or may get some.
 #[derive(Clone, Debug, PartialEq, Eq)]

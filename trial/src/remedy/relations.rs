@@ -1,39 +1,49 @@
 //! Settings that have to change together, such as a session timeout and its heartbeat interval.
 
 use serde_json::Value;
-use trial_sim::acted::SettingScope::{self, Broker, Consumer, Controller, Producer};
+use trial_model::config::Relation;
+use trial_sim::acted::SettingScope::{self, Broker, Controller};
 
-use super::places::{ConfigPlace, default_of};
+use super::places::{ConfigPlace, TABLES, default_of};
 
-type ScopedKey = (SettingScope, &'static str);
+/// A key of one kind of node, topic or client.
+struct ScopedKey {
+    scope: SettingScope,
+    name: &'static str,
+}
 
-/// The smaller setting, the larger one, and their usual ratio. The smaller one is at most half of the larger one.
-const ORDERS: &[(ScopedKey, ScopedKey, i64)] = &[
-    ((Consumer, "heartbeat.interval.ms"), (Consumer, "session.timeout.ms"), 3),
-    ((Consumer, "fetch.max.wait.ms"), (Consumer, "request.timeout.ms"), 4),
-    ((Producer, "request.timeout.ms"), (Producer, "delivery.timeout.ms"), 4),
-    ((Producer, "linger.ms"), (Producer, "delivery.timeout.ms"), 4),
-    ((Producer, "batch.size"), (Producer, "buffer.memory"), 4),
-    ((Broker, "broker.heartbeat.interval.ms"), (Controller, "broker.session.timeout.ms"), 6),
-    ((Broker, "replica.fetch.wait.max.ms"), (Broker, "replica.lag.time.max.ms"), 4),
-    ((Broker, "replica.fetch.wait.max.ms"), (Broker, "replica.socket.timeout.ms"), 4),
-    ((Broker, "replica.fetch.wait.max.ms"), (Broker, "request.timeout.ms"), 4),
-    ((Broker, "group.consumer.heartbeat.interval.ms"), (Broker, "group.consumer.session.timeout.ms"), 3),
-    ((Broker, "group.share.heartbeat.interval.ms"), (Broker, "group.share.session.timeout.ms"), 3),
-];
+/// Two settings that work only if the smaller one is at most half of the larger one.
+struct WorkingOrder {
+    smaller: ScopedKey,
+    larger: ScopedKey,
+    /// The usual ratio of their values.
+    ratio: i64,
+}
+
+/// The working orders that the rows of all configs state.
+fn working_orders() -> Vec<WorkingOrder> {
+    let mut orders = Vec::new();
+    for (scope, keys) in TABLES {
+        for key in keys {
+            for relation in key.relations {
+                let (smaller, ratio) = match *relation {
+                    Relation::WellAbove(name, ratio) => (ScopedKey { scope, name }, ratio),
+                    Relation::WellAboveOfBrokers(name, ratio) => (ScopedKey { scope: Broker, name }, ratio),
+                    _ => continue,
+                };
+                orders.push(WorkingOrder { smaller, larger: ScopedKey { scope, name: key.name }, ratio });
+            }
+        }
+    }
+    orders
+}
 
 /// The brokers' key that limits a setting from above or below, and its value.
 pub fn bound(tree: &Value, place: &ConfigPlace, key: &str, is_upper: bool) -> Option<(String, i64)> {
-    let side = if is_upper { "max" } else { "min" };
-    let (stem, rest) = match (place.scope, key) {
-        (Consumer, "session.timeout.ms") => ("group.", key),
-        _ => ["group.consumer.", "group.share.", "transaction."]
-            .into_iter()
-            .find_map(|stem| Some((stem, key.strip_prefix(stem)?)))?,
-    };
-    let name = format!("{stem}{side}.{rest}");
-    let value = place.beside(Broker)?.number(tree, &name)?;
-    Some((name, value))
+    let (_, keys) = TABLES.into_iter().find(|(scope, _)| *scope == place.scope)?;
+    let name = keys.iter().find(|known| known.name == key)?.limit(is_upper)?;
+    let value = place.beside(Broker)?.number(tree, name)?;
+    Some((name.into(), value))
 }
 
 /// Sets a key, and moves the settings that would contradict its new value.
@@ -56,16 +66,37 @@ pub fn set(tree: &mut Value, place: &ConfigPlace, key: &str, value: &str) {
     {
         brokers.set(tree, &name, value);
     }
-    for &(smaller, larger, ratio) in ORDERS {
+    for WorkingOrder { smaller, larger, ratio } in working_orders() {
         let (own, other) = if rises { (smaller, larger) } else { (larger, smaller) };
-        if own.0 == place.scope
-            && own.1 == key
-            && let Some(there) = place.beside(other.0)
-            && let Some(theirs) = there.number(tree, other.1)
+        if own.scope == place.scope
+            && own.name == key
+            && let Some(there) = place.beside(other.scope)
+            && let Some(theirs) = there.number(tree, other.name)
             && (if rises { now > theirs / 2 } else { theirs > now / 2 })
         {
             let fitting = if rises { now.saturating_mul(ratio) } else { now / ratio };
-            set(tree, &there, other.1, &fitting.to_string());
+            set(tree, &there, other.name, &fitting.to_string());
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn related_settings_move_with_a_changed_one() {
+        let mut tree = json!({ "topology": {}, "workload": [{ "consumer": { "name": "c" } }] });
+        let places = ConfigPlace::all(&tree);
+        let of =
+            |scope| places.iter().find(|place| place.scope == scope).expect("the scenario has the place");
+        set(&mut tree, of(SettingScope::Consumer), "session.timeout.ms", "3000");
+        set(&mut tree, of(Controller), "broker.session.timeout.ms", "3000");
+        let consumer = json!({ "session.timeout.ms": 3_000, "heartbeat.interval.ms": 1_000 });
+        assert_eq!(tree["workload"][0]["consumer"]["config"], consumer);
+        let brokers = json!({ "group.min.session.timeout.ms": 3_000, "broker.heartbeat.interval.ms": 500 });
+        assert_eq!(tree["topology"]["broker_config"], brokers);
     }
 }

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use trial_model::{protocol::quotas::EntityName, units::NodeId};
+use trial_model::{
+    config::{BrokerConfig, KafkaRange},
+    protocol::quotas::EntityName,
+    units::NodeId,
+};
 use trial_sim::simulate::broker_config;
 
 use super::{
     Scenario,
     file::{Action, Actor, Fault, TRANSACTIONAL_ID, Topology, Trigger},
-    meaning::NOTED,
     min_insync,
     values::Span,
 };
@@ -38,23 +41,15 @@ pub fn notes(scenario: &Scenario) -> Vec<String> {
 /// Kafka would not start, but the simulation does: older scenarios have such values.
 fn impossible_times(topology: &Topology) -> Option<String> {
     let nodes = (1..=topology.brokers).map(NodeId::broker);
-    let orders = nodes.flat_map(|node| broker_config(topology, node).time_orders());
-    let wrong = orders.into_iter().find(|order| order.larger.0 == NOTED && !order.holds())?;
+    let orders = nodes.flat_map(|node| broker_config(topology, node).broken_orders());
+    let wrong = orders.into_iter().find(|order| order.noted.is_some())?;
     Some(format!("Kafka does not start with these settings. {wrong}"))
 }
 
 /// The same for the ranges of share groups.
 fn impossible_share_limits(topology: &Topology) -> Option<String> {
-    const RANGES: [(&str, u64, u64); 7] = [
-        ("group.share.delivery.count.limit", 2, 10),
-        ("group.share.min.delivery.count.limit", 2, 5),
-        ("group.share.max.delivery.count.limit", 5, 25),
-        ("group.share.min.record.lock.duration.ms", 1_000, 30_000),
-        ("group.share.max.record.lock.duration.ms", 30_000, 3_600_000),
-        ("group.share.min.partition.max.record.locks", 100, 2_000),
-        ("group.share.max.partition.max.record.locks", 2_000, 10_000),
-    ];
-    RANGES.into_iter().find_map(|(key, least, most)| {
+    BrokerConfig::KEYS.iter().find_map(|row| {
+        let (key, Some(KafkaRange::Within(least, most))) = (row.name, row.in_kafka) else { return None };
         let configs = topology.node_config.values().chain([&topology.broker_config]);
         let mut values = configs.filter_map(|config| config.get(key)?.0.trim().parse::<u64>().ok());
         let value = values.find(|it| !(least..=most).contains(it))?;

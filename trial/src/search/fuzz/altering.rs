@@ -3,6 +3,7 @@
 //! Clusters without either are drawn exactly as if this file did not exist.
 
 use serde_json::{Value, json};
+use trial_model::config::{BrokerConfig, ControllerConfig, DrawSet, TopicConfig};
 
 use super::{dice::Dice, draw::Shape};
 
@@ -12,7 +13,7 @@ pub const OPERATOR: &str = "operator";
 const ALTERED_ONE_IN: u64 = 10;
 /// One in this many clusters flushes its logs by time.
 const FLUSHED_ONE_IN: u64 = 10;
-/// One in this many compacted topics has a short `max.compaction.lag.ms`.
+/// One in this many compacted topics must be cleaned within a short time.
 const OVERDUE_ONE_IN: u64 = 3;
 
 /// Adds what the seed says to a drawn scenario.
@@ -22,14 +23,16 @@ pub fn add_altering(scenario: &mut Value, shape: &Shape, dice: &mut Dice) {
     }
     if dice.one_in(FLUSHED_ONE_IN) {
         let brokers = &mut scenario["topology"]["broker_config"];
-        brokers["log.flush.scheduler.interval.ms"] = dice.one(&[50, 300, 1_000]).into();
+        const SCHEDULER: &str = "log.flush.scheduler.interval.ms";
+        brokers[SCHEDULER] = dice.value(BrokerConfig::KEYS, SCHEDULER).into();
         brokers["log.initial.task.delay.ms"] = 100.into();
     }
     let topics = scenario["topology"]["topics"].as_array_mut().into_iter().flatten();
     for topic in topics.filter(|topic| topic["config"].get("cleanup.policy").is_some()) {
         if dice.one_in(OVERDUE_ONE_IN) {
-            // Never below the drawn values of `min.compaction.lag.ms`.
-            topic["config"]["max.compaction.lag.ms"] = dice.one(&[1_000, 3_000]).into();
+            for key in DrawSet::Overdue.keys(TopicConfig::KEYS) {
+                topic["config"][key.name] = dice.one(key.values).into();
+            }
         }
     }
 }
@@ -52,7 +55,7 @@ fn alter(scenario: &mut Value, shape: &Shape, dice: &mut Dice) {
         (1..=topic.replication.min(2)).for_each(|min| change(json!({ MIN_INSYNC: min, UNCLEAN: true })));
     }
     // With the default, 5 minutes, a partition could stay without a leader until the run ends.
-    let interval = dice.one(&[200, 1_000]);
+    let interval = dice.value(ControllerConfig::KEYS, "unclean.leader.election.interval.ms");
     scenario["topology"]["controller_config"]["unclean.leader.election.interval.ms"] = interval.into();
     let every = dice.one(&["300ms", "900ms", "2s"]);
     if let Some(workload) = scenario["workload"].as_array_mut() {

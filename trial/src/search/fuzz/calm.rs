@@ -5,6 +5,7 @@
 //! operations come first, so that the checks can demand more. Half of the runs go on with single faults.
 
 use serde_json::{Value, json};
+use trial_model::config::{BrokerConfig, ControllerConfig, DrawSet};
 
 use super::{
     area,
@@ -52,18 +53,7 @@ fn step(at: u64, act: Value) -> Value {
 
 /// Kafka's timeouts, with clocks of hours and days shortened to seconds.
 fn topology(shape: &Shape, dice: &mut Dice) -> Value {
-    let mut brokers = dice.settings(
-        3,
-        &[
-            ("offsets.retention.minutes", &[1]),
-            ("log.roll.ms", &[4_000, 15_000]),
-            ("log.retention.ms", &[10_000, 30_000]),
-            // As long as `delivery.timeout.ms`, as Kafka advises.
-            ("producer.id.expiration.ms", &[30_000]),
-            ("transactional.id.expiration.ms", &[2_000, 20_000]),
-            ("metadata.log.max.snapshot.interval.ms", &[20_000]),
-        ],
-    );
+    let mut brokers = dice.settings_of(3, DrawSet::Calm, BrokerConfig::KEYS);
     for check in [
         "offsets.retention.check.interval.ms",
         "log.retention.check.interval.ms",
@@ -75,14 +65,7 @@ fn topology(shape: &Shape, dice: &mut Dice) -> Value {
     for key in ["offsets.topic.num.partitions", "transaction.state.log.num.partitions"] {
         brokers.insert(key.into(), 1.into());
     }
-    let controllers = dice.settings(
-        2,
-        &[
-            ("metadata.log.max.snapshot.interval.ms", &[5_000, 20_000]),
-            ("metadata.max.retention.ms", &[5_000]),
-            ("leader.imbalance.check.interval.seconds", &[10]),
-        ],
-    );
+    let controllers = dice.settings_of(2, DrawSet::Calm, ControllerConfig::KEYS);
     let topic = &shape.topics[0];
     json!({
         "controllers": shape.controllers(),

@@ -5,6 +5,7 @@
 //! may be tombstones. Clusters without compaction are drawn exactly as if this file did not exist.
 
 use serde_json::{Value, json};
+use trial_model::config::{DrawSet, TopicConfig};
 
 use super::{dice::Dice, draw::Shape};
 
@@ -62,9 +63,9 @@ fn compact(scenario: &mut Value, shape: &Shape, segments: [u64; 2], dice: &mut D
         let policy = if config.contains_key("retention.bytes") { "compact,delete" } else { "compact" };
         config.insert("cleanup.policy".into(), policy.into());
         config.insert("segment.bytes".into(), dice.one(&segments).into());
-        config.extend(dice.settings(3, &[("min.compaction.lag.ms", &[300, 1_000])]));
+        config.extend(dice.settings_of(3, DrawSet::Compacted, TopicConfig::KEYS));
         // `__consumer_offsets` keeps its default. With a short time, a replica that fetches too slowly would miss
         // tombstones that are already deleted. Kafka permits that.
-        config.insert("delete.retention.ms".into(), dice.one(&[0, 500, 2_000, 86_400_000]).into());
+        config.extend(dice.setting(TopicConfig::KEYS, "delete.retention.ms"));
     }
 }

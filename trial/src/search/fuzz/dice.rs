@@ -3,7 +3,11 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value};
-use trial_model::{rng::Rng, units::Ratio};
+use trial_model::{
+    config::{ConfigKey, DrawSet, drawn_values},
+    rng::Rng,
+    units::Ratio,
+};
 
 use crate::scenario::{file::Config, values::Setting};
 
@@ -65,7 +69,7 @@ impl Dice {
     /// Kafka settings. Each key is left at its default with a chance of one in `n`, or else set to one of its
     /// values.
     pub fn config(&mut self, n: u64, keys: &[(&str, &[u64])]) -> Config {
-        self.settings(n, keys).into_iter().map(|(key, value)| (key, Setting(value.to_string()))).collect()
+        as_config(self.settings(n, keys))
     }
 
     /// Like [`Dice::config`], as JSON.
@@ -78,4 +82,28 @@ impl Dice {
         }
         settings
     }
+
+    /// Like [`Dice::config`], for the keys of `table` whose rows are in `set`.
+    pub fn config_of(&mut self, n: u64, set: DrawSet, table: &[ConfigKey]) -> Config {
+        as_config(self.settings_of(n, set, table))
+    }
+
+    /// Like [`Dice::config_of`], as JSON.
+    pub fn settings_of(&mut self, n: u64, set: DrawSet, table: &[ConfigKey]) -> Map<String, Value> {
+        set.keys(table).into_iter().flat_map(|key| self.settings(n, &[(key.name, key.values)])).collect()
+    }
+
+    /// One of the values in the row of `key`. Panics if the row has none.
+    pub fn value(&mut self, table: &[ConfigKey], key: &str) -> u64 {
+        self.one(drawn_values(table, key))
+    }
+
+    /// `key` with such a value, as JSON.
+    pub fn setting(&mut self, table: &[ConfigKey], key: &str) -> Map<String, Value> {
+        Map::from_iter([(key.into(), self.value(table, key).into())])
+    }
+}
+
+fn as_config(settings: Map<String, Value>) -> Config {
+    settings.into_iter().map(|(key, value)| (key, Setting(value.to_string()))).collect()
 }

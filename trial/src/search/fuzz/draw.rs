@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
+use trial_model::config::{BrokerConfig, ControllerConfig, DrawSet, TopicConfig};
 use trial_sim::{
     check::{CATALOGUE, Finding, Kind},
     world::director::nemesis,
@@ -361,36 +362,14 @@ fn topology(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Value {
         [only] => *only,
         several => dice.one(several),
     };
-    let mut brokers = dice.settings(
-        2,
-        &[
-            (LAG, times.lag),
-            ("replica.fetch.backoff.ms", &[10, 100, 500]),
-            ("replica.fetch.wait.max.ms", &[5, 100]),
-            ("replica.fetch.max.bytes", &[1, 2_000]),
-            ("replica.high.watermark.checkpoint.interval.ms", &[200, 1_000]),
-            ("replica.socket.timeout.ms", &[700, 2_000]),
-            ("request.timeout.ms", &[700, 3_000]),
-            ("log.flush.offset.checkpoint.interval.ms", &[300, 2_000]),
-            ("log.retention.check.interval.ms", &[500]),
-        ],
-    );
+    let mut brokers = dice.settings_of(2, DrawSet::Base, BrokerConfig::KEYS);
     // Kafka does not start if a fetch may wait for longer than a follower may lag.
     if let Some(lag) = brokers.get(LAG).and_then(Value::as_u64).filter(|lag| *lag < 500) {
         brokers.entry("replica.fetch.wait.max.ms").or_insert_with(|| lag.into());
     }
     brokers.insert("broker.heartbeat.interval.ms".into(), heartbeat.into());
     brokers.extend(fetch_timeout.clone());
-    let mut controllers = dice.settings(
-        2,
-        &[
-            ("controller.quorum.election.timeout.ms", times.election),
-            ("controller.quorum.append.linger.ms", &[0, 5]),
-            ("metadata.log.max.record.bytes.between.snapshots", &[100, 300, 1_000, 3_000]),
-            ("metadata.max.retention.bytes", &[300, 500, 2_000]),
-            ("leader.imbalance.check.interval.seconds", &[1, 3]),
-        ],
-    );
+    let mut controllers = dice.settings_of(2, DrawSet::Base, ControllerConfig::KEYS);
     let session = heartbeat * dice.one(times.session);
     let session = if shape.far { session.max(SHORTEST_FAR_SESSION) } else { session };
     controllers.insert("broker.session.timeout.ms".into(), session.into());
@@ -398,7 +377,7 @@ fn topology(shape: &Shape, options: DrawOptions, dice: &mut Dice) -> Value {
     // Frequent no-op records keep the metadata log growing, so a node that must catch up with it is always
     // slightly behind.
     if dice.one_in(8) {
-        controllers.insert("metadata.max.idle.interval.ms".into(), dice.one(&[10, 20, 50]).into());
+        controllers.extend(dice.setting(ControllerConfig::KEYS, "metadata.max.idle.interval.ms"));
     }
     if dice.one_in(6) {
         controllers.insert("eligible.leader.replicas.enable".into(), false.into());
@@ -421,7 +400,7 @@ fn shorten_first_election(scenario: &mut Value, shape: &Shape, dice: &mut Dice) 
     if let Some(config) = scenario["topology"]["controller_config"].as_object_mut()
         && (dice.one_in(8) || shape.is_brief)
     {
-        config.insert(FIRST_ELECTION.into(), dice.one(&[5, 50]).into());
+        config.extend(dice.setting(ControllerConfig::KEYS, FIRST_ELECTION));
     }
 }
 
@@ -447,7 +426,7 @@ fn network(shape: &Shape, dice: &mut Dice) -> Value {
 }
 
 fn topic_of(topic: &Topic, dice: &mut Dice) -> Value {
-    let mut config = dice.settings(3, &[("index.interval.bytes", &[0, 200])]);
+    let mut config = dice.settings_of(3, DrawSet::Base, TopicConfig::KEYS);
     config.insert("min.insync.replicas".into(), topic.min_insync.into());
     if let Some(segment) = topic.segment {
         config.insert("segment.bytes".into(), segment.into());
@@ -463,10 +442,10 @@ fn topic_of(topic: &Topic, dice: &mut Dice) -> Value {
     }
     // Some batches exceed this limit and are refused for good.
     if topic.refuses_large {
-        config.insert("max.message.bytes".into(), dice.one(&[400, 700]).into());
+        config.extend(dice.setting(TopicConfig::KEYS, "max.message.bytes"));
     }
     if dice.one_in(8) {
-        config.insert("retention.bytes".into(), dice.one(&[5_000, 50_000]).into());
+        config.extend(dice.setting(TopicConfig::KEYS, "retention.bytes"));
         config.insert("file.delete.delay.ms".into(), 500.into());
     }
     json!({ "name": topic.name, "partitions": topic.partitions, "replication": topic.replication, "config": config })
@@ -609,7 +588,7 @@ mod tests {
             let options = DrawOptions { tempo: Tempo::Brisk, ..DrawOptions::default() };
             let topology = draw(nth_seed(5, index), options).topology;
             let config = trial_sim::simulate::broker_config(&topology, trial_model::units::NodeId::broker(1));
-            let wrong = config.time_orders().into_iter().find(|order| !order.holds());
+            let wrong = config.broken_orders().into_iter().next();
             assert!(wrong.is_none(), "{}", wrong.map(|order| order.to_string()).unwrap_or_default());
         }
     }

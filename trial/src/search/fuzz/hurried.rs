@@ -3,42 +3,21 @@
 //! Other clusters are drawn exactly as if this file did not exist.
 
 use serde_json::Value;
+use trial_model::config::{BrokerConfig, ControllerConfig, DrawSet};
 
 use super::dice::Dice;
 
 /// One in this many clusters has short clocks.
 const ONE_IN: u64 = 4;
 
-type Keys = &'static [(&'static str, &'static [u64])];
-
-const OF_BROKERS: Keys = &[
-    ("log.roll.ms", &[300, 2_000]),
-    ("log.flush.interval.ms", &[200, 1_000]),
-    ("log.flush.scheduler.interval.ms", &[200, 1_000]),
-    ("log.segment.delete.delay.ms", &[100, 1_000]),
-    ("log.flush.start.offset.checkpoint.interval.ms", &[100, 1_000]),
-    ("producer.id.expiration.check.interval.ms", &[200, 1_000]),
-    ("transactional.id.expiration.ms", &[700, 3_000]),
-    ("transaction.remove.expired.transaction.cleanup.interval.ms", &[200, 1_000]),
-    ("offsets.retention.minutes", &[1]),
-    ("offsets.retention.check.interval.ms", &[300, 1_000]),
-    ("initial.broker.registration.timeout.ms", &[5_000]),
-    ("group.consumer.regex.refresh.interval.ms", &[10_000]),
-];
-
-const OF_METADATA: Keys =
-    &[("metadata.log.max.snapshot.interval.ms", &[500, 3_000]), ("metadata.max.retention.ms", &[500, 3_000])];
-
-/// Sets two in three of these keys, if the seed says so. A key that the scenario has stays as it is.
+/// Sets two in three of the keys of [`DrawSet::Hurried`], if the seed says so. A key that the scenario has stays as it is.
 pub fn shorten_clocks(scenario: &mut Value, dice: &mut Dice) {
     if !dice.one_in(ONE_IN) {
         return;
     }
-    for (of, keys) in
-        [("broker_config", OF_BROKERS), ("broker_config", OF_METADATA), ("controller_config", OF_METADATA)]
-    {
+    for (of, keys) in [("broker_config", BrokerConfig::KEYS), ("controller_config", ControllerConfig::KEYS)] {
         let Some(config) = scenario["topology"][of].as_object_mut() else { continue };
-        for (key, value) in dice.settings(3, keys) {
+        for (key, value) in dice.settings_of(3, DrawSet::Hurried, keys) {
             config.entry(key).or_insert(value);
         }
     }

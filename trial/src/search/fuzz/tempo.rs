@@ -4,6 +4,7 @@
 //! six elections in the time in which one with a timeout of three seconds sees one.
 
 use serde_json::{Map, Value};
+use trial_model::config::{BrokerConfig, ControllerConfig, ProducerConfig, drawn_values};
 
 /// How short the timeouts of a cluster are, and how often its admin client acts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -22,12 +23,8 @@ pub struct Times {
     pub heartbeat: &'static [u64],
     /// `broker.session.timeout.ms`, in heartbeats.
     pub session: &'static [u64],
-    /// `replica.lag.time.max.ms`.
-    pub lag: &'static [u64],
     /// `controller.quorum.fetch.timeout.ms`.
     pub quorum_fetch: &'static [u64],
-    /// `controller.quorum.election.timeout.ms`.
-    pub election: &'static [u64],
     /// A producer's `request.timeout.ms`.
     pub request: &'static [u64],
     /// A producer's `metadata.max.age.ms`.
@@ -59,13 +56,11 @@ pub fn quorum_fetch(timeout: u64) -> Map<String, Value> {
 }
 
 const USUAL: Times = Times {
-    heartbeat: &[100, 300, 700],
+    heartbeat: drawn_values(BrokerConfig::KEYS, "broker.heartbeat.interval.ms"),
     session: &[3, 5, 9],
-    lag: &[300, 800, 3_000],
-    quorum_fetch: &[400, 800, 2_000],
-    election: &[150, 300, 600],
-    request: &[500, 1_000, 3_000],
-    metadata_age: &[500, 5_000],
+    quorum_fetch: drawn_values(ControllerConfig::KEYS, "controller.quorum.fetch.timeout.ms"),
+    request: drawn_values(ProducerConfig::KEYS, "request.timeout.ms"),
+    metadata_age: drawn_values(ProducerConfig::KEYS, "metadata.max.age.ms"),
     admin: &["300ms", "1s", "2s"],
 };
 

@@ -2,8 +2,9 @@
 
 use std::fmt::Display;
 
-use trial_model::{event::EventKind, protocol::ApiKey};
+use trial_model::{config::ConfigKey, event::EventKind, protocol::ApiKey};
 
+use super::dice::Dice;
 use crate::scenario::{
     Scenario,
     file::{
@@ -23,6 +24,11 @@ pub const ANY_CLIENT: Selector = Selector::Any(NodeKind::Clients);
 /// Reads and writes Kafka settings.
 pub trait Settings {
     fn set(&mut self, key: &str, value: impl Display);
+
+    /// Sets a key to one of the values in its row of `table`.
+    fn draw(&mut self, table: &[ConfigKey], key: &str, dice: &mut Dice) {
+        self.set(key, dice.value(table, key));
+    }
 
     /// The value of a key, if it is set to a whole number.
     fn number(&self, key: &str) -> Option<u64>;

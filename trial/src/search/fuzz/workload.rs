@@ -1,6 +1,7 @@
 //! Draws the clients of a cluster and what they do.
 
 use serde_json::{Value, json};
+use trial_model::config::{ConsumerConfig, DrawSet, ProducerConfig};
 
 use super::{
     dice::Dice,
@@ -30,15 +31,15 @@ fn producer(shape: &Shape, topic: &Topic, nth: u64, options: DrawOptions, dice: 
     };
     let times = options.tempo.times();
     let request = dice.one(times.request);
-    let linger = dice.one(&[0, 5, 50]);
-    let mut config =
-        dice.settings(2, &[("retry.backoff.ms", &[5, 100]), ("metadata.max.age.ms", times.metadata_age)]);
+    let linger = dice.value(ProducerConfig::KEYS, "linger.ms");
+    let mut config = dice.settings_of(2, DrawSet::Base, ProducerConfig::KEYS);
+    config.extend(dice.settings(2, &[("metadata.max.age.ms", times.metadata_age)]));
     config.insert("request.timeout.ms".into(), request.into());
     config.insert("linger.ms".into(), linger.into());
-    let delivery = (request + linger).max(dice.one(&[1_500, 5_000, 30_000]));
+    let delivery = (request + linger).max(dice.value(ProducerConfig::KEYS, "delivery.timeout.ms"));
     config.insert("delivery.timeout.ms".into(), delivery.into());
     // A batch must fit into a segment: Kafka does not split batches.
-    config.insert("batch.size".into(), dice.one(&[200, 1_000, 1_200]).into());
+    config.extend(dice.setting(ProducerConfig::KEYS, "batch.size"));
     let rate = dice.one(if shape.far { &[5, 10, 20, 30] } else { &[10, 30, 60, 120] });
     let rate = if shape.is_brief { rate.min(10) } else { rate };
     // Each single record must fit below `max.message.bytes`.
@@ -75,20 +76,13 @@ fn producer(shape: &Shape, topic: &Topic, nth: u64, options: DrawOptions, dice: 
 }
 
 fn consumer(shape: &Shape, topic: &Topic, dice: &mut Dice) -> Value {
-    let mut config = dice.settings(
-        2,
-        &[
-            ("request.timeout.ms", &[1_000, 3_000]),
-            ("fetch.max.wait.ms", &[10, 100]),
-            ("max.partition.fetch.bytes", &[1, 1_000]),
-            ("metadata.max.age.ms", &[500, 5_000]),
-            ("max.poll.records", &[1, 20]),
-        ],
-    );
+    let mut config = dice.settings_of(2, DrawSet::Base, ConsumerConfig::KEYS);
     // With several partitions or one batch per fetch, each fetch may wait half a second (the default of
     // `fetch.max.wait.ms`) for more data. Some consumers would not reach the end in time.
     if topic.partitions > 1 || config.contains_key("max.partition.fetch.bytes") {
-        config.entry("fetch.max.wait.ms").or_insert(dice.one(&[10, 100]).into());
+        config
+            .entry("fetch.max.wait.ms")
+            .or_insert(dice.value(ConsumerConfig::KEYS, "fetch.max.wait.ms").into());
     }
     let mut consumer = json!({ "name": format!("c-{}", topic.name), "topic": topic.name, "config": config });
     if dice.one_in(6) {

@@ -1,10 +1,8 @@
 //! Checks configurations: does Kafka have these keys, and does it accept these values?
 
-use std::time::Duration;
-
 use trial_model::config::{
-    BrokerConfig, ConfigError, ConfigKey, ConsumerConfig, ControllerConfig, KeyOwner, KeySupport,
-    ProducerConfig, SecurityConfig, TopicConfig, ZooKeeperConfig,
+    BrokenOrder, BrokenSum, BrokerConfig, ConfigError, ConfigKey, ConsumerConfig, ControllerConfig, KeyOwner,
+    KeySupport, ProducerConfig, SecurityConfig, TopicConfig, ZooKeeperConfig,
 };
 
 use super::{Checker, Problem};
@@ -26,6 +24,10 @@ pub trait Configured: Default {
     const OWNER: KeyOwner;
     /// Sets one key.
     fn set(&mut self, key: &str, text: &str) -> Result<(), ConfigError>;
+    /// The pairs of values that Kafka rejects together.
+    fn broken_orders(&self) -> Vec<BrokenOrder>;
+    /// The values that are below the sum of two others.
+    fn broken_sums(&self) -> Vec<BrokenSum>;
 }
 
 macro_rules! configured {
@@ -36,6 +38,12 @@ macro_rules! configured {
             const OWNER: KeyOwner = KeyOwner::$owner;
             fn set(&mut self, key: &str, text: &str) -> Result<(), ConfigError> {
                 $name::set(self, key, text)
+            }
+            fn broken_orders(&self) -> Vec<BrokenOrder> {
+                $name::broken_orders(self)
+            }
+            fn broken_sums(&self) -> Vec<BrokenSum> {
+                $name::broken_sums(self)
             }
         }
     )* };
@@ -122,27 +130,41 @@ fn in_milliseconds(key: &str, keys: &[ConfigKey]) -> Option<String> {
     Some(format!("did you mean `{}`?", right.name))
 }
 
-/// Reports two times that Kafka refuses together: `smaller` must be below `larger`, or at most as long if `equal` is
-/// set. Each is a key and its value. Reports nothing if neither key is `given`, by the file or by `--set`.
-pub fn in_order(
+/// Reports the values of `config` that Kafka refuses together. An order that only gets a
+/// [note](crate::scenario::notes) is left out.
+pub fn relations(it: &mut Checker<'_>, given: &Config, at: JsonLocation<'_>, config: &impl Configured) {
+    for order in config.broken_orders().into_iter().filter(|order| order.noted.is_none()) {
+        broken_order(it, given, at, order);
+    }
+    for BrokenSum { key, parts: [first, second], least } in config.broken_sums() {
+        let title = format!("{key} must be at least {first} + {second}");
+        let set = [key, second, first].into_iter().find(|key| at.key(key).exists()).unwrap_or(key);
+        it.report(Problem::new(title, at.key(set).bytes(), format!("needs {key} ≥ {least}")));
+    }
+}
+
+/// [`check`], and then [`relations`].
+pub fn check_with_relations<C: Configured>(
     it: &mut Checker<'_>,
     given: &Config,
     at: JsonLocation<'_>,
-    smaller: (&str, Duration),
-    larger: (&str, Duration),
-    equal: bool,
-) {
-    let fits = if equal { smaller.1 <= larger.1 } else { smaller.1 < larger.1 };
-    let set: Vec<&str> = [larger.0, smaller.0].into_iter().filter(|key| given.contains_key(*key)).collect();
-    if fits || set.is_empty() {
-        return;
-    }
-    let than = if equal { "must not be above" } else { "must be below" };
-    let title = format!("`{}` {than} `{}`", smaller.0, larger.0);
-    let (own, other) = if set[0] == smaller.0 { (smaller, larger) } else { (larger, smaller) };
-    let label = format!("`{}` is {}", other.0, other.1.as_millis());
-    let problem = Problem::new(title, at.key(own.0).bytes(), label);
-    let context = at.key(other.0);
+    onto: C,
+) -> C {
+    let config = check(it, given, at, onto);
+    relations(it, given, at, &config);
+    config
+}
+
+/// Reports two values in the wrong order. Reports nothing if neither key is `given`, by the file or by `--set`.
+pub fn broken_order(it: &mut Checker<'_>, given: &Config, at: JsonLocation<'_>, order: BrokenOrder) {
+    let (own, other) = match order {
+        BrokenOrder { smaller, larger, .. } if given.contains_key(larger.key) => (larger, smaller),
+        BrokenOrder { smaller, larger, .. } if given.contains_key(smaller.key) => (smaller, larger),
+        _ => return,
+    };
+    let title = format!("`{}` {} `{}`", order.smaller.key, order.demand(), order.larger.key);
+    let problem = Problem::new(title, at.key(own.key).bytes(), format!("`{}` is {}", other.key, other.value));
+    let context = at.key(other.key);
     it.report(if context.exists() { problem.with_context(context.bytes(), "set here") } else { problem });
 }
 
@@ -167,35 +189,33 @@ fn elsewhere(key: &str) -> Option<String> {
     Some(format!("it belongs in {owner}"))
 }
 
-/// The key whose order is not checked here. Older scenario files set only this key, to less than the default of
-/// `replica.fetch.wait.max.ms`. They get a [note](crate::scenario::notes).
-pub const NOTED: &str = "replica.lag.time.max.ms";
-
-/// Reports times of a broker that contradict each other: Kafka does not start with them.
-fn broker_times(it: &mut Checker<'_>, given: &Config, at: JsonLocation<'_>, broker: &BrokerConfig) {
-    for order in broker.time_orders().into_iter().filter(|order| order.larger.0 != NOTED) {
-        in_order(it, given, at, order.smaller, order.larger, order.may_be_equal);
-    }
-}
-
 /// Checks the configurations of all brokers, all controllers and single nodes. Returns the configuration that all
 /// brokers share.
 pub fn servers(it: &mut Checker<'_>, topology: &Topology, at: JsonLocation<'_>) -> BrokerConfig {
-    let broker = check(it, &topology.broker_config, at.key("broker_config"), BrokerConfig::default());
-    broker_times(it, &topology.broker_config, at.key("broker_config"), &broker);
-    check(it, &topology.controller_config, at.key("controller_config"), ControllerConfig::default());
-    check(it, &topology.zookeeper_config, at.key("zookeeper_config"), ZooKeeperConfig::default());
+    let broker =
+        check_with_relations(it, &topology.broker_config, at.key("broker_config"), BrokerConfig::default());
+    check_with_relations(
+        it,
+        &topology.controller_config,
+        at.key("controller_config"),
+        ControllerConfig::default(),
+    );
+    check_with_relations(
+        it,
+        &topology.zookeeper_config,
+        at.key("zookeeper_config"),
+        ZooKeeperConfig::default(),
+    );
     for (node, config) in &topology.node_config {
         let here = at.key("node_config").key(node);
         let number = |prefix: &str| node.strip_prefix(prefix).and_then(|nth| nth.parse::<u32>().ok());
         if number("broker-").is_some_and(|nth| (1..=topology.brokers).contains(&nth)) {
-            let own = check(it, config, here, broker.clone());
-            broker_times(it, config, here, &own);
+            let own = check_with_relations(it, config, here, broker.clone());
             super::topology::internal_topics(it, &own, here);
         } else if number("controller-").is_some_and(|nth| (1..=topology.voter_count()).contains(&nth)) {
-            check(it, config, here, ControllerConfig::default());
+            check_with_relations(it, config, here, ControllerConfig::default());
         } else if number("zookeeper-").is_some_and(|nth| (1..=topology.voter_count()).contains(&nth)) {
-            check(it, config, here, ZooKeeperConfig::default());
+            check_with_relations(it, config, here, ZooKeeperConfig::default());
         } else {
             let help = it.suggest(node, it.index.nodes());
             let problem = Problem::new(

@@ -169,20 +169,17 @@ fn sessions(it: &mut Checker<'_>, consumer: &Consumer, at: JsonLocation<'_>) {
             "in a classic group a member computes the assignment",
         ));
     }
-    let session = own.session_timeout_ms;
-    let here = at.key("config").key("session.timeout.ms");
-    if own.heartbeat_interval_ms >= session {
-        let beat = at.key("config").key("heartbeat.interval.ms");
+    for order in own.broken_orders() {
+        let (smaller, larger, config) = (order.smaller.key, order.larger.key, at.key("config"));
+        if smaller != "heartbeat.interval.ms" {
+            super::config::broken_order(it, &consumer.config, config, order);
+            continue;
+        }
+        let set = [smaller, larger].into_iter().map(|key| config.key(key)).find(|here| here.exists());
         it.report(Problem::new(
             format!("the session of `{}` ends before its first heartbeat", consumer.name),
-            if beat.exists() {
-                beat.bytes()
-            } else if here.exists() {
-                here.bytes()
-            } else {
-                at.own_key("name")
-            },
-            "heartbeat.interval.ms must be below session.timeout.ms",
+            set.map_or_else(|| at.own_key("name"), |here| here.bytes()),
+            format!("{smaller} {} {larger}", order.demand()),
         ));
     }
 }

@@ -41,7 +41,6 @@ use super::{
     text::JsonLocation,
     values::{NodeKind, PartitionName, Selector},
 };
-pub(super) use config::NOTED;
 use index::Index;
 
 /// All problems of `scenario`, in the order of the checks, not of the file.

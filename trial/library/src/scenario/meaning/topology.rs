@@ -247,10 +247,7 @@ pub fn check_settings(
     at: JsonLocation<'_>,
     onto: TopicConfig,
 ) -> TopicConfig {
-    let (given, config) = (config, config::check(it, config, at, onto));
-    let youngest = ("min.compaction.lag.ms", config.min_compaction_lag_ms);
-    config::in_order(it, given, at, youngest, ("max.compaction.lag.ms", config.max_compaction_lag_ms), true);
-    config
+    config::check_with_relations(it, config, at, onto)
 }
 
 fn replicas(it: &mut Checker<'_>, topic: &Topic, at: JsonLocation<'_>) {

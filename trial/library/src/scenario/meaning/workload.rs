@@ -120,18 +120,7 @@ fn check_producer(it: &mut Checker<'_>, producer: &Producer, at: JsonLocation<'_
     if in_flight == 0 {
         it.report_at(at.key("max_in_flight"), format!("`{name}` cannot send anything"), "must be at least 1");
     }
-    if set.delivery_timeout_ms < set.linger_ms + set.request_timeout_ms {
-        let title = "delivery.timeout.ms must be at least linger.ms + request.timeout.ms";
-        let config = at.key("config");
-        let least = (set.linger_ms + set.request_timeout_ms).as_millis();
-        let keys = ["delivery.timeout.ms", "request.timeout.ms", "linger.ms"];
-        let key = keys.into_iter().find(|key| config.key(key).exists()).unwrap_or(keys[0]);
-        it.report(Problem::new(
-            title,
-            config.key(key).bytes(),
-            format!("needs delivery.timeout.ms ≥ {least}"),
-        ));
-    }
+    config::relations(it, &producer.config, at.key("config"), &set);
     if producer.size.0 > i32::MAX as u64 {
         it.report_at(
             at.key("size"),

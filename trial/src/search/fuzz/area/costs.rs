@@ -1,6 +1,6 @@
 //! Gives the servers threads and queues, so that requests wait for each other.
 
-use trial_model::protocol::ApiKey;
+use trial_model::{config::BrokerConfig, protocol::ApiKey};
 use trial_sim::scenario::request_costs::Cost;
 
 use super::{Area, Drawing, Stage};
@@ -36,9 +36,9 @@ fn add(scenario: &mut Scenario, _: &Drawing<'_>, dice: &mut Dice) {
     let handlers = [(Api(ApiKey::Produce), produce)].into();
     scenario.topology.request_costs = Some(RequestCosts { preset: None, network, handlers, others });
     let brokers = &mut scenario.topology.broker_config;
-    brokers.set("num.network.threads", dice.one(&[1, 1, 3]));
-    brokers.set("num.io.threads", dice.one(&[1, 2, 8]));
-    brokers.set("queued.max.requests", dice.one(&[1, 5, 500]));
+    brokers.draw(BrokerConfig::KEYS, "num.network.threads", dice);
+    brokers.draw(BrokerConfig::KEYS, "num.io.threads", dice);
+    brokers.draw(BrokerConfig::KEYS, "queued.max.requests", dice);
 }
 
 #[cfg(test)]

@@ -3,7 +3,10 @@
 mod forgetting;
 mod variety;
 
-use trial_model::protocol::ApiKey;
+use trial_model::{
+    config::{BrokerConfig, ConsumerConfig, DrawSet},
+    protocol::ApiKey,
+};
 
 use super::{Applies, Area, Drawing, Stage};
 use crate::{
@@ -97,20 +100,13 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
 
 /// `protocols` draws everything about KIP-848.
 fn configure_brokers(config: &mut Config, shape: &Shape, dice: &mut Dice, protocols: &mut Dice) {
-    config.extend(dice.config(
-        3,
-        &[
-            ("offsets.load.buffer.size", &[1, 500, 5_000]),
-            ("offsets.commit.timeout.ms", &[300, 2_000]),
-            ("group.initial.rebalance.delay.ms", &[0, 0, 200]),
-        ],
-    ));
+    config.extend(dice.config_of(3, DrawSet::Groups, BrokerConfig::KEYS));
     fetch_several_batches(config);
-    config.set("offsets.topic.num.partitions", dice.one(&[1, 1, 2]));
+    config.draw(BrokerConfig::KEYS, "offsets.topic.num.partitions", dice);
     config.set("offsets.topic.replication.factor", shape.brokers().min(3));
     config.set("group.min.session.timeout.ms", 500);
-    config.set("group.consumer.session.timeout.ms", protocols.one(&[700, 1_500, 3_000]));
-    config.set("group.consumer.heartbeat.interval.ms", protocols.one(&[100, 300]));
+    config.draw(BrokerConfig::KEYS, "group.consumer.session.timeout.ms", protocols);
+    config.draw(BrokerConfig::KEYS, "group.consumer.heartbeat.interval.ms", protocols);
 }
 
 /// Keeps a member from waiting for a commit after every single record. On a slow disk or network, a thousand commits
@@ -142,24 +138,16 @@ pub fn modern_request(api: ApiKey) -> ApiKey {
 
 fn member(name: &str, group: &str, shape: &Shape, dice: &mut Dice, protocols: &mut Dice) -> Consumer {
     use CommitPolicy::{After, AfterAsync, Auto, Before};
-    let mut config = dice.config(
-        2,
-        &[
-            ("request.timeout.ms", &[1_000, 3_000]),
-            ("metadata.max.age.ms", &[500, 5_000]),
-            ("max.poll.records", &[1, 20]),
-            ("retry.backoff.ms", &[5, 100]),
-        ],
-    );
-    config.set("fetch.max.wait.ms", dice.one(&[10, 100]));
+    let mut config = dice.config_of(2, DrawSet::Groups, ConsumerConfig::KEYS);
+    config.draw(ConsumerConfig::KEYS, "fetch.max.wait.ms", dice);
     // These timeouts bound how long a member waits for a lost JoinGroup response, and how long a rebalance
     // waits for a missing member.
-    let interval = dice.one(&[1_000, 3_000, 6_000]);
+    let interval = dice.value(ConsumerConfig::KEYS, "max.poll.interval.ms");
     config.set("max.poll.interval.ms", interval);
-    config.set("session.timeout.ms", dice.one(&[700, 1_500, 3_000]));
-    config.set("heartbeat.interval.ms", dice.one(&[100, 300]));
-    config.set("auto.commit.interval.ms", dice.one(&[50, 300, 1_000]));
-    config.set("default.api.timeout.ms", dice.one(&[2_000, 10_000]));
+    config.draw(ConsumerConfig::KEYS, "session.timeout.ms", dice);
+    config.draw(ConsumerConfig::KEYS, "heartbeat.interval.ms", dice);
+    config.draw(ConsumerConfig::KEYS, "auto.commit.interval.ms", dice);
+    config.draw(ConsumerConfig::KEYS, "default.api.timeout.ms", dice);
     let strategies =
         ["range", "roundrobin", "sticky", "cooperative-sticky", "cooperative-sticky", "range,sticky"];
     config.set("partition.assignment.strategy", dice.one(&strategies));

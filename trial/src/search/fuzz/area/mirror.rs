@@ -2,7 +2,12 @@
 //!
 //! The drawn cluster is the source. The target has the same servers and settings, so the clients can move there.
 
-use trial_model::{event::EventKind, mirror::NAME, protocol::ApiKey};
+use trial_model::{
+    config::{ConsumerConfig, DrawSet, MirrorConfig},
+    event::EventKind,
+    mirror::NAME,
+    protocol::ApiKey,
+};
 
 use super::{Area, Drawing, Stage};
 use crate::{
@@ -81,8 +86,7 @@ fn failover(drawing: &Drawing<'_>, dice: &mut Dice) -> Failover {
 }
 
 fn mirror(source: &Topology, dice: &mut Dice) -> Mirror {
-    let mut config =
-        dice.config(4, &[("offset.flush.interval.ms", &[100, 1_000]), ("offset.lag.max", &[0, 5, 20])]);
+    let mut config = dice.config_of(4, DrawSet::Base, MirrorConfig::KEYS);
     // Kafka's intervals are minutes, and a run takes seconds.
     for chore in
         ["refresh.topics", "sync.topic.configs", "refresh.groups", "emit.checkpoints", "sync.group.offsets"]
@@ -94,7 +98,7 @@ fn mirror(source: &Topology, dice: &mut Dice) -> Mirror {
         config.set(&format!("{topic}replication.factor"), source.brokers.min(3));
     }
     let mut consumer_config = client_config(dice);
-    consumer_config.set("fetch.max.wait.ms", dice.one(&[10, 100]));
+    consumer_config.draw(ConsumerConfig::KEYS, "fetch.max.wait.ms", dice);
     if dice.one_in(2) {
         consumer_config.set("isolation.level", "read_committed");
     }

@@ -2,7 +2,11 @@
 //! changes the voters, or upgrades the cluster.
 
 use serde_json::Value;
-use trial_model::{config::Release, event::EventKind, units::NodeId};
+use trial_model::{
+    config::{BrokerConfig, Release},
+    event::EventKind,
+    units::NodeId,
+};
 use trial_sim::scenario::{
     faults::{FailDir, Upgrade},
     operations::{
@@ -219,7 +223,7 @@ impl Work<'_> {
         if !self.dice.one_in(3) {
             brokers.set("metadata.log.dir", "/metadata");
         }
-        brokers.set("log.dir.failure.timeout.ms", self.dice.one(&[1_000, 600_000, 600_000]));
+        brokers.draw(BrokerConfig::KEYS, "log.dir.failure.timeout.ms", self.dice);
         if self.dice.one_in(3) {
             brokers.set("replica.alter.log.dirs.io.max.bytes.per.second", 100_000);
         }

@@ -1,5 +1,6 @@
 //! Gives the clients quotas, which an operator may change.
 
+use trial_model::config::{BrokerConfig, ControllerConfig};
 use trial_sim::scenario::quotas::Limit;
 
 use super::{Area, Drawing, Stage};
@@ -53,8 +54,8 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
     entities.dedup();
     topology.quotas = entities.iter().map(|entity| quota(*entity, has_threads, dice)).collect();
     // Runs are short. With Kafka's eleven windows, clients seldom use up what they may send at once.
-    topology.broker_config.set("quota.window.num", dice.one(&[2, 3, 3, 11]));
-    topology.controller_config.set("controller.quota.window.num", dice.one(&[1, 11]));
+    topology.broker_config.draw(BrokerConfig::KEYS, "quota.window.num", dice);
+    topology.controller_config.draw(ControllerConfig::KEYS, "controller.quota.window.num", dice);
     if dice.one_in(2) {
         let steps = (0..dice.between(1, 3)).map(|_| step(dice.one(&entities), has_threads, drawing, dice));
         let operator = admin("quota-ops", steps);

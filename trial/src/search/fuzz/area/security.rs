@@ -1,6 +1,9 @@
 //! Gives the cluster TLS, SASL and ACLs, rotates its credentials, and lets some of them end.
 
-use trial_model::security::{Mechanism, Operation, ScramMechanism, SecurityProtocol};
+use trial_model::{
+    config::SecurityConfig,
+    security::{Mechanism, Operation, ScramMechanism, SecurityProtocol},
+};
 use trial_sim::scenario::{
     faults::{
         change_truststore::ChangeTruststore, expire_authority::ExpireAuthority, fields::OnNode,
@@ -66,8 +69,8 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
         acls: (!dice.one_in(4)).then(|| vec![everything("*")]),
         ..Security::default()
     };
-    security.config.set("connections.max.reauth.ms", dice.one(&[0, 0, 2_000, 6_000]));
-    security.config.set("sasl.oauthbearer.clock.skew.seconds", dice.one(&[2, 30]));
+    security.config.draw(SecurityConfig::KEYS, "connections.max.reauth.ms", dice);
+    security.config.draw(SecurityConfig::KEYS, "sasl.oauthbearer.clock.skew.seconds", dice);
     scenario.topology.security = Some(security.clone().into());
     let listeners = security.listeners();
     let clients: Vec<&Actor> =

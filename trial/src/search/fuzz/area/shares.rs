@@ -1,5 +1,7 @@
 //! Adds a share group that reads the first topic.
 
+use trial_model::config::{BrokerConfig, DrawSet};
+
 use super::{Applies, Area, Drawing, Stage, zookeeper};
 use crate::{
     museum,
@@ -42,28 +44,17 @@ fn add(scenario: &mut Scenario, _: &Drawing<'_>, dice: &mut Dice) {
             brokers.set(key, value);
         }
     }
-    brokers.set("share.coordinator.state.topic.num.partitions", dice.one(&[1, 2]));
+    brokers.draw(BrokerConfig::KEYS, "share.coordinator.state.topic.num.partitions", dice);
     brokers.set("share.coordinator.state.topic.replication.factor", replicas);
     brokers.set("share.coordinator.state.topic.min.isr", replicas.min(2));
     brokers.set("group.share.auto.offset.reset", dice.one(&["earliest", "earliest", "latest"]));
     brokers.set("group.share.isolation.level", dice.one(&["read_committed", "read_uncommitted"]));
     brokers.set("group.share.heartbeat.interval.ms", 200);
-    brokers.set("group.share.assignment.interval.ms", dice.one(&[0, 200]));
-    brokers.set("group.share.session.timeout.ms", dice.one(&[1_000, 6_000]));
-    brokers.set("group.share.record.lock.duration.ms", dice.one(&[1_000, 3_000]));
+    brokers.draw(BrokerConfig::KEYS, "group.share.assignment.interval.ms", dice);
+    brokers.draw(BrokerConfig::KEYS, "group.share.session.timeout.ms", dice);
+    brokers.draw(BrokerConfig::KEYS, "group.share.record.lock.duration.ms", dice);
     brokers.set("group.share.initialize.retry.interval.ms", 5_000);
-    brokers.extend(dice.config(
-        2,
-        &[
-            ("group.share.delivery.count.limit", &[2, 3, 10]),
-            ("group.share.partition.max.record.locks", &[100, 500]),
-            ("share.coordinator.snapshot.update.records.per.snapshot", &[0, 5, 50]),
-            ("share.coordinator.state.topic.prune.interval.ms", &[300, 2_000]),
-            ("share.coordinator.cold.partition.snapshot.interval.ms", &[500, 3_000]),
-            ("share.coordinator.load.buffer.size", &[1, 500]),
-            ("share.coordinator.write.timeout.ms", &[300, 2_000]),
-        ],
-    ));
+    brokers.extend(dice.config_of(2, DrawSet::Shares, BrokerConfig::KEYS));
     let is_explicit = dice.one_in(2);
     let then = dice.one(&[OnFailure::Restart, OnFailure::Release, OnFailure::Reject]);
     let fails = FailingRecords {

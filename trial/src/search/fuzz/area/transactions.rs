@@ -5,7 +5,12 @@ mod older_clients;
 mod upgrading;
 mod impatient;
 
-use trial_model::{event::EventKind, protocol::ApiKey, transaction::TRANSACTIONS_TOPIC};
+use trial_model::{
+    config::{BrokerConfig, DrawSet, ProducerConfig},
+    event::EventKind,
+    protocol::ApiKey,
+    transaction::TRANSACTIONS_TOPIC,
+};
 
 use super::{Applies, Area, Drawing, Stage};
 use crate::{
@@ -124,20 +129,14 @@ fn add_writers(scenario: &mut Scenario, shape: &Shape, dice: &mut Dice) {
 
 fn configure_brokers(config: &mut Config, shape: &Shape, dice: &mut Dice) {
     let replicas = shape.brokers().min(3);
-    config.extend(dice.config(
-        3,
-        &[
-            ("transaction.state.log.load.buffer.size", &[1, 500, 5_000]),
-            ("transaction.state.log.segment.bytes", &[4_000, 20_000]),
-        ],
-    ));
+    config.extend(dice.config_of(3, DrawSet::Transactions, BrokerConfig::KEYS));
     fetch_several_batches(config);
-    config.set("transaction.state.log.num.partitions", dice.one(&[1, 1, 2]));
+    config.draw(BrokerConfig::KEYS, "transaction.state.log.num.partitions", dice);
     config.set("transaction.state.log.replication.factor", replicas);
     // In one cluster of three, every broker that is down stops the coordinators.
     let spare = dice.one(&[0, 1, 1]);
     config.set("transaction.state.log.min.isr", (replicas - spare).max(1));
-    config.set("transaction.abort.timed.out.transaction.cleanup.interval.ms", dice.one(&[200, 1_000]));
+    config.draw(BrokerConfig::KEYS, "transaction.abort.timed.out.transaction.cleanup.interval.ms", dice);
 }
 
 /// Makes a producer write transactions. A transaction takes several round trips, so the producer does not end one after
@@ -156,7 +155,7 @@ fn write_transactions(producer: &mut Producer, is_slow: bool, dice: &mut Dice) {
     };
     let abort = if dice.one_in(3) { Chance::NEVER } else { Chance::percent(dice.one(&[10, 50])) };
     producer.transactions = Some(Transactions { records, lasts: lasts.map(Span::millis), abort });
-    producer.config.set("transaction.timeout.ms", dice.one(&[1_000, 3_000, 10_000]));
+    producer.config.draw(ProducerConfig::KEYS, "transaction.timeout.ms", dice);
 }
 
 /// Another producer with the `transactional.id` of `producer`. Whichever of them begins later fences the other.

@@ -2,7 +2,11 @@
 //!
 //! The strategies draw their faults as for KRaft, and [`adapt`] gives each the meaning that it has here.
 
-use trial_model::{event::EventKind, protocol::ApiKey};
+use trial_model::{
+    config::{BrokerConfig, DrawSet, ZooKeeperConfig},
+    event::EventKind,
+    protocol::ApiKey,
+};
 use trial_sim::scenario::operations::reassign::Reassign;
 
 use super::{Area, Drawing, Stage, groups::CLASSIC_SETTINGS, operators};
@@ -62,10 +66,9 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
     let least = if topology.network.loss == Chance::NEVER { SHORTEST_SESSION } else { 2_400 };
     let session = topology.controller_config.number("broker.session.timeout.ms").unwrap_or(0).max(least);
     topology.broker_config.set("zookeeper.session.timeout.ms", session);
-    topology.broker_config.set("controller.socket.timeout.ms", dice.one(&[700, 3_000]));
-    topology.broker_config.set("controlled.shutdown.retry.backoff.ms", dice.one(&[100, 1_000]));
-    topology.zookeeper_config =
-        dice.config(3, &[("snapCount", &[4, 10, 40]), ("commitLogCount", &[0, 0, 5])]);
+    topology.broker_config.draw(BrokerConfig::KEYS, "controller.socket.timeout.ms", dice);
+    topology.broker_config.draw(BrokerConfig::KEYS, "controlled.shutdown.retry.backoff.ms", dice);
+    topology.zookeeper_config = dice.config_of(3, DrawSet::Base, ZooKeeperConfig::KEYS);
     let topics_stay = !scenario.admin_actions().any(|it| matches!(it, AdminAction::DeleteTopic(_)));
     if topics_stay && dice.one_in(3) {
         move_groups(scenario, drawing.shape.topics[0].name, session, dice);

@@ -3,6 +3,8 @@
 //! A call that takes longer ends with a `TimeoutException`, although the coordinator may still do what it was asked for. The
 //! application repeats the call, or starts a new producer.
 
+use trial_model::config::ProducerConfig;
+
 use crate::{
     scenario::{
         Scenario,
@@ -25,7 +27,7 @@ pub fn add(scenario: &mut Scenario, dice: &mut Dice) {
             Actor::Processor(it) if it.guarantee == Guarantee::ExactlyOnce => &mut it.producer_config,
             _ => continue,
         };
-        config.set("max.block.ms", dice.one(&[300, 1_000, 3_000]));
+        config.draw(ProducerConfig::KEYS, "max.block.ms", dice);
     }
 }
 

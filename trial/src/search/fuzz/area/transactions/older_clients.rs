@@ -3,6 +3,8 @@
 //! Under these rules a producer keeps its epoch from one transaction to the next. So a late message of one transaction
 //! can look like a message of the next one.
 
+use trial_model::config::ProducerConfig;
+
 use crate::{
     scenario::{Scenario, file::Actor},
     search::fuzz::{dice::Dice, typed::Settings},
@@ -22,6 +24,6 @@ pub fn add(scenario: &mut Scenario, dice: &mut Dice) {
             Actor::Processor(it) => &mut it.producer_config,
             _ => continue,
         };
-        config.set("transaction.version", dice.one(&[0, 1]));
+        config.draw(ProducerConfig::KEYS, "transaction.version", dice);
     }
 }

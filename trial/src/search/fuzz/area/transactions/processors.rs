@@ -3,7 +3,7 @@
 //! A processor reads the first topic and writes to a topic of its own. Some have a store, which each new owner of a
 //! partition restores.
 
-use trial_model::{event::EventKind, protocol::ApiKey};
+use trial_model::{config::ConsumerConfig, event::EventKind, protocol::ApiKey};
 
 use crate::{
     scenario::{
@@ -104,16 +104,16 @@ fn processor(shape: &Shape, dice: &mut Dice) -> Processor {
             ("retry.backoff.ms", &[5, 100]),
         ],
     );
-    consumer.set("fetch.max.wait.ms", dice.one(&[10, 100]));
+    consumer.draw(ConsumerConfig::KEYS, "fetch.max.wait.ms", dice);
     consumer.set("max.poll.interval.ms", dice.one(&[6_000, 20_000]));
-    consumer.set("default.api.timeout.ms", dice.one(&[2_000, 10_000]));
+    consumer.draw(ConsumerConfig::KEYS, "default.api.timeout.ms", dice);
     if dice.one_in(3) {
         consumer.set("group.protocol", "consumer");
     } else {
         let strategy = dice.one(&["range", "cooperative-sticky", "cooperative-sticky"]);
         consumer.set("partition.assignment.strategy", strategy);
-        consumer.set("session.timeout.ms", dice.one(&[700, 1_500, 3_000]));
-        consumer.set("heartbeat.interval.ms", dice.one(&[100, 300]));
+        consumer.draw(ConsumerConfig::KEYS, "session.timeout.ms", dice);
+        consumer.draw(ConsumerConfig::KEYS, "heartbeat.interval.ms", dice);
     }
     let guarantee = if dice.one_in(4) { Guarantee::AtLeastOnce } else { Guarantee::ExactlyOnce };
     let mut producer = dice.config(2, &[("retry.backoff.ms", &[5, 100]), ("linger.ms", &[0, 20])]);
