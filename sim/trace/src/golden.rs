@@ -15,7 +15,7 @@ use trial_model::{
 use super::{Reader, Step};
 use crate::trace::{
     names::RunNames,
-    world_event::{Stop, WorldEvent},
+    world_event::{WorldEvent, world_line},
 };
 
 /// Writes a trace for people and golden files.
@@ -158,35 +158,6 @@ pub fn file_name(file: &FileName, names: &RunNames) -> String {
     match (file.dir, whole.split_once('/')) {
         (Dir::Log(partition), Some((_, name))) => format!("{}/{name}", names.partition_name(partition)),
         _ => whole,
-    }
-}
-
-/// An event from outside as a line of text.
-pub fn world_line(event: &WorldEvent, names: &RunNames) -> String {
-    let of = |node| names.node_name(node);
-    match event {
-        WorldEvent::NodeStarted { node } => format!("{:<14} node.start", of(*node)),
-        WorldEvent::NodeStopped { node, how, lost_disk } => {
-            let how = match how {
-                Stop::Crash => "node.crash",
-                Stop::PowerLoss => "node.crash         power lost",
-                Stop::Halted(_) => "node.stop",
-            };
-            format!("{:<14} {how}{}", of(*node), if *lost_disk { ", disk lost" } else { "" })
-        }
-        WorldEvent::Paused { node } => format!("{:<14} node.pause", of(*node)),
-        WorldEvent::Resumed { node } => format!("{:<14} node.resume", of(*node)),
-        WorldEvent::DiskDamaged { node, hit: None, .. } => format!("{:<14} disk.damage", of(*node)),
-        WorldEvent::DiskDamaged { node, hit: Some((file, at)), done } => {
-            let what = done.map_or(String::new(), |done| format!(", {}", done.damage.name()));
-            format!("{:<14} disk.damage        {} at byte {at}{what}", of(*node), file_name(file, names))
-        }
-        WorldEvent::FaultBegan { id, nodes } => {
-            let nodes: Vec<String> = nodes.iter().flat_map(|nodes| nodes.iter()).map(of).collect();
-            format!("{:<14} fault.begin        {id}: {}", "nemesis", nodes.join(" ")).trim_end().into()
-        }
-        WorldEvent::FaultEnded { id } => format!("{:<14} fault.end          {id}", "nemesis"),
-        WorldEvent::PhaseBegan(phase) => format!("── {}", format!("{phase:?}").to_lowercase()),
     }
 }
 

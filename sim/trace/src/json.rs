@@ -12,7 +12,7 @@ use trial_model::{
 };
 
 use self::spelling::{Called, Spelled, number, quote_display, spell};
-use super::{InputKind, Reader, Step, golden::world_line};
+use super::{InputKind, Reader, Step, world_line};
 use crate::{
     judge::state::Lookup,
     scenario::Scenario,

@@ -17,9 +17,10 @@ pub mod world_event;
 mod golden;
 mod json;
 
-pub use golden::{Golden, file_name, is_chatter, is_conversation, is_echo, world_line};
+pub use golden::{Golden, file_name, is_chatter, is_conversation, is_echo};
 pub use json::JsonLines;
 pub use json::{event_of, header};
+pub use world_event::world_line;
 
 use trial_model::{
     event::Event,

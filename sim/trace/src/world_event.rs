@@ -1,4 +1,6 @@
 //! Events that happen to nodes from outside, and phases of the run. The nodes cannot report these themselves.
+//!
+//! This file has all that defines such an event: its variant, its kind, its node and its text.
 
 use serde::{Deserialize, Serialize};
 use trial_model::{
@@ -7,6 +9,8 @@ use trial_model::{
     units::{NodeId, NodeSet},
 };
 
+use super::{golden::file_name, names::RunNames};
+use crate::scenario::values::WorldKind;
 use crate::world::disk::DamageDone;
 
 /// Why a process ended.
@@ -87,4 +91,91 @@ pub enum WorldEvent {
     },
     /// A phase of the run began.
     PhaseBegan(Phase),
+}
+
+/// A kind of [`WorldEvent`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WorldEventKind {
+    /// The name in a trace: `node.crash`.
+    pub name: &'static str,
+    /// What happened, in a sentence.
+    pub about: &'static str,
+}
+
+macro_rules! kinds {
+    ($($event:pat => $name:expr, $about:literal;)*) => {
+        impl WorldEvent {
+            /// All kinds.
+            pub const KINDS: &[WorldEventKind] = &[$(WorldEventKind { name: $name, about: $about },)*];
+
+            /// The name of its kind.
+            pub const fn kind(&self) -> &'static str {
+                use WorldEvent::*;
+                match self { $($event => $name,)* }
+            }
+        }
+    };
+}
+
+// A kind that a trigger can wait for has its name from the scenario format.
+kinds! {
+    NodeStarted { .. } => WorldKind::Start.name(), "A process started.";
+    NodeStopped { how: Stop::Halted(_), .. } => "node.stop", "A process exited.";
+    NodeStopped { .. } => WorldKind::Crash.name(), "A process was killed, or its machine lost its power.";
+    Paused { .. } => WorldKind::Pause.name(), "A process was paused.";
+    Resumed { .. } => WorldKind::Resume.name(), "A paused process continues.";
+    DiskDamaged { .. } => "disk.damage", "A disk may return other data than was written.";
+    FaultBegan { .. } => "fault.begin", "A fault of the scenario began.";
+    FaultEnded { .. } => "fault.end", "A fault of the scenario ended.";
+    PhaseBegan(_) => WorldEvent::PHASE, "A phase of the run began.";
+}
+
+impl WorldEvent {
+    /// The kind of [`WorldEvent::PhaseBegan`]. A trace shows it as a heading, without this name.
+    pub const PHASE: &str = "phase";
+
+    /// Its kind, if triggers and `sometimes` goals can wait for it.
+    pub fn trigger_kind(&self) -> Option<WorldKind> {
+        WorldKind::ALL.into_iter().find(|kind| kind.name() == self.kind())
+    }
+
+    /// The node that it happens to, if it is one node.
+    pub fn node(&self) -> Option<NodeId> {
+        match self {
+            WorldEvent::NodeStarted { node }
+            | WorldEvent::NodeStopped { node, .. }
+            | WorldEvent::Paused { node }
+            | WorldEvent::Resumed { node }
+            | WorldEvent::DiskDamaged { node, .. } => Some(*node),
+            WorldEvent::FaultBegan { .. } | WorldEvent::FaultEnded { .. } | WorldEvent::PhaseBegan(_) => None,
+        }
+    }
+}
+
+/// An event from outside as a line of text.
+pub fn world_line(event: &WorldEvent, names: &RunNames) -> String {
+    let who = event.node().map_or_else(|| "nemesis".into(), |node| names.node_name(node));
+    let kind = event.kind();
+    let (bare, with) = (|| format!("{who:<14} {kind}"), |text: &str| format!("{who:<14} {kind:<18} {text}"));
+    match event {
+        WorldEvent::NodeStarted { .. }
+        | WorldEvent::Paused { .. }
+        | WorldEvent::Resumed { .. }
+        | WorldEvent::DiskDamaged { hit: None, .. } => bare(),
+        WorldEvent::NodeStopped { how, lost_disk, .. } => {
+            let line = if *how == Stop::PowerLoss { with("power lost") } else { bare() };
+            line + if *lost_disk { ", disk lost" } else { "" }
+        }
+        WorldEvent::DiskDamaged { hit: Some((file, at)), done, .. } => {
+            let what = done.map_or(String::new(), |done| format!(", {}", done.damage.name()));
+            with(&format!("{} at byte {at}{what}", file_name(file, names)))
+        }
+        WorldEvent::FaultBegan { id, nodes } => {
+            let nodes = nodes.iter().flat_map(|nodes| nodes.iter());
+            let nodes: Vec<String> = nodes.map(|node| names.node_name(node)).collect();
+            with(&format!("{id}: {}", nodes.join(" "))).trim_end().into()
+        }
+        WorldEvent::FaultEnded { id } => with(id),
+        WorldEvent::PhaseBegan(phase) => format!("── {}", format!("{phase:?}").to_lowercase()),
+    }
 }

@@ -10,11 +10,10 @@ use trial_model::{
 
 use crate::{
     judge::unshown::Attempts,
-    scenario::values::WorldKind,
     trace::names::MIRROR,
     trace::{
         names::RunNames,
-        world_event::{Phase, Stop, WorldEvent},
+        world_event::{Phase, WorldEvent},
     },
 };
 
@@ -97,18 +96,11 @@ impl Tally {
 
     /// Counts an event that happened to a node from outside.
     pub fn world(&mut self, at: Instant, event: &WorldEvent) {
-        let kind = match event {
-            WorldEvent::NodeStarted { .. } => WorldKind::Start,
-            WorldEvent::NodeStopped { how: Stop::Crash | Stop::PowerLoss, .. } => WorldKind::Crash,
-            WorldEvent::Paused { .. } => WorldKind::Pause,
-            WorldEvent::Resumed { .. } => WorldKind::Resume,
-            WorldEvent::PhaseBegan(Phase::Settle) => {
-                self.settle_began = Some(at);
-                return;
-            }
-            _ => return,
-        };
-        *self.world.entry(kind.name()).or_default() += 1;
+        if *event == WorldEvent::PhaseBegan(Phase::Settle) {
+            self.settle_began = Some(at);
+        } else if let Some(kind) = event.trigger_kind() {
+            *self.world.entry(kind.name()).or_default() += 1;
+        }
     }
 
     /// How many events of each kind occurred. Kinds that never occurred are missing.

@@ -24,7 +24,7 @@ use trial_sim::{
     trace::{
         causes::{CausalTrace, EventSource, TraceEntry, TracedStep, message},
         names::RunNames,
-        world_event::{Stop, WorldEvent},
+        world_event::WorldEvent,
     },
 };
 
@@ -108,7 +108,7 @@ impl ExportedRun<'_> {
     fn entries<'a>(&'a self, window: &'a Window) -> impl Iterator<Item = &'a TraceEntry> {
         let node = |entry: &TraceEntry| match &entry.what {
             EventSource::Stated { node, .. } => Some(*node),
-            EventSource::Done(event) => world(event).0,
+            EventSource::Done(event) => event.node(),
         };
         self.record.entries.iter().filter(move |entry| window.has(entry.at, node(entry)))
     }
@@ -139,18 +139,12 @@ impl ExportedRun<'_> {
 
 /// The node, the kind and the text of a world event.
 fn world(event: &WorldEvent) -> (Option<NodeId>, String, String) {
-    let of = |node: &NodeId, kind: &str| (Some(*node), kind.into(), String::new());
-    match event {
-        WorldEvent::NodeStarted { node } => of(node, "node.start"),
-        WorldEvent::NodeStopped { node, how: Stop::Crash | Stop::PowerLoss, .. } => of(node, "node.crash"),
-        WorldEvent::NodeStopped { node, how: Stop::Halted(_), .. } => of(node, "node.stop"),
-        WorldEvent::Paused { node } => of(node, "node.pause"),
-        WorldEvent::Resumed { node } => of(node, "node.resume"),
-        WorldEvent::DiskDamaged { node, .. } => of(node, "disk.damage"),
-        WorldEvent::FaultBegan { id, .. } => (None, "fault.begin".into(), id.clone()),
-        WorldEvent::FaultEnded { id } => (None, "fault.end".into(), id.clone()),
-        WorldEvent::PhaseBegan(phase) => (None, "phase".into(), format!("{phase:?}").to_lowercase()),
-    }
+    let text = match event {
+        WorldEvent::FaultBegan { id, .. } | WorldEvent::FaultEnded { id } => id.clone(),
+        WorldEvent::PhaseBegan(phase) => format!("{phase:?}").to_lowercase(),
+        _ => String::new(),
+    };
+    (event.node(), event.kind().into(), text)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use trial_sim::{
     trace::{
         Reader, Step,
         names::{RunNames, is_internal},
-        world_event::{Phase, Stop, WorldEvent},
+        world_event::{Phase, WorldEvent},
     },
     world::director::workload::BuiltInClients,
 };
@@ -202,15 +202,12 @@ impl Reader for Follower {
 
     fn world(&mut self, at: Instant, event: &WorldEvent, names: &RunNames) {
         let (kind, node) = match event {
-            WorldEvent::NodeStarted { node } => ("node.start", names.node_name(*node)),
-            WorldEvent::NodeStopped { node, how: Stop::Crash | Stop::PowerLoss, .. } => {
-                ("node.crash", names.node_name(*node))
-            }
-            WorldEvent::Paused { node } => ("node.pause", names.node_name(*node)),
-            WorldEvent::Resumed { node } => ("node.resume", names.node_name(*node)),
             WorldEvent::FaultBegan { id, .. } => (id.as_str(), "fault".into()),
             WorldEvent::PhaseBegan(Phase::Audit) => return self.progress().is_over = true,
-            _ => return,
+            _ => match event.trigger_kind().zip(event.node()) {
+                Some((kind, node)) => (kind.name(), names.node_name(node)),
+                None => return,
+            },
         };
         self.progress().show(&ShownEvent { at, node, kind, stated: None, names, text: OnceCell::new() });
     }

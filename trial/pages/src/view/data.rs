@@ -195,7 +195,7 @@ fn events_of(
                 last_step = None;
                 let line = world_line(event, names);
                 let (kind, _) = texts::outside(event, &line);
-                let lane = marks::node_of(event).map_or(OUTSIDE, |node| lanes.of(node));
+                let lane = event.node().map_or(OUTSIDE, |node| lanes.of(node));
                 let landmark = marks::is_landmark_outside(entry.at, event);
                 let (at, cause) = (entry.at, Cause::Unknown);
                 events.add(&ViewedEvent { at, lane, kind, partition, text, landmark, changes, cause });

@@ -29,7 +29,7 @@ impl Lanes {
     pub fn of_run(record: &CausalTrace) -> Lanes {
         let reported = record.entries.iter().filter_map(|entry| match &entry.what {
             EventSource::Stated { node, .. } => Some(*node),
-            EventSource::Done(event) => super::marks::node_of(event),
+            EventSource::Done(event) => event.node(),
         });
         // There are a million steps, but few nodes.
         let mut nodes: Vec<NodeId> = Vec::new();

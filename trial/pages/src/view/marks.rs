@@ -1,9 +1,8 @@
-//! Which events are landmarks, and which node an event from outside, such as a crash, happens to.
+//! Which events are landmarks, and what an event from outside, such as a crash, means.
 
 use trial_model::{
     event::{Event, GroupState, ZooKeeperRole},
     time::Instant,
-    units::NodeId,
 };
 use trial_sim::trace::{is_echo, world_event::WorldEvent};
 
@@ -48,28 +47,5 @@ pub fn is_landmark_outside(at: Instant, event: &WorldEvent) -> bool {
 
 /// What an event from outside means, in a sentence, by the name of its kind.
 pub fn about(kind: &str) -> &'static str {
-    match kind {
-        "node.start" => "A process started.",
-        "node.crash" => "A process was killed, or its machine lost its power.",
-        "node.stop" => "A process exited.",
-        "node.pause" => "A process was paused.",
-        "node.resume" => "A paused process continues.",
-        "disk.damage" => "A disk may return other data than was written.",
-        "fault.begin" => "A fault of the scenario began.",
-        "fault.end" => "A fault of the scenario ended.",
-        "phase" => "A phase of the run began.",
-        _ => "",
-    }
-}
-
-/// The node that an event from outside happens to, if it is one node.
-pub fn node_of(event: &WorldEvent) -> Option<NodeId> {
-    match event {
-        WorldEvent::NodeStarted { node }
-        | WorldEvent::NodeStopped { node, .. }
-        | WorldEvent::Paused { node }
-        | WorldEvent::Resumed { node }
-        | WorldEvent::DiskDamaged { node, .. } => Some(*node),
-        WorldEvent::FaultBegan { .. } | WorldEvent::FaultEnded { .. } | WorldEvent::PhaseBegan(_) => None,
-    }
+    WorldEvent::KINDS.iter().find(|known| known.name == kind).map_or("", |known| known.about)
 }

@@ -10,7 +10,7 @@ use trial_model::{
     transaction::TRANSACTIONS_TOPIC,
     units::{NodeId, NodeSet},
 };
-use trial_sim::simulate::AllNodes;
+use trial_sim::{simulate::AllNodes, trace::world_event::WorldEvent};
 
 use super::{Choice, KindChoice, PartitionChoice, group_of};
 use crate::{
@@ -23,18 +23,6 @@ use crate::{
 
 /// The topic of the controllers' decisions. On the command line it is also called `metadata`.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
-
-/// Kinds of events that happen to nodes from outside, as a trace names them.
-const WORLD_KINDS: [&str; 8] = [
-    "node.start",
-    "node.stop",
-    "node.crash",
-    "node.pause",
-    "node.resume",
-    "disk.damage",
-    "fault.begin",
-    "fault.end",
-];
 
 /// The names of one run.
 #[derive(Clone, Debug, Default)]
@@ -233,5 +221,6 @@ fn alternatives(sorts: &[&str]) -> String {
 }
 
 fn kinds() -> impl Iterator<Item = &'static str> + Clone {
-    EventKind::ALL.iter().map(|kind| kind.name()).chain(WORLD_KINDS)
+    let world = WorldEvent::KINDS.iter().map(|kind| kind.name).filter(|name| *name != WorldEvent::PHASE);
+    EventKind::ALL.iter().map(|kind| kind.name()).chain(world)
 }
