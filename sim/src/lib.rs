@@ -3,34 +3,27 @@
 //! This crate has everything that a run needs, and no files, terminals or sockets. The crate `trial` adds what people
 //! use: reading scenario files, searching, explaining, reports and the command line.
 //!
-//! Start with `simulate`, which runs a scenario, and `world`, which surrounds the nodes.
+//! `simulate` joins the crates below this one, which it exports as modules:
+//!
+//! - `scenario`: the types of a scenario file. It imports only the model.
+//! - `trace`: the events of a run, and all that passes between the world and the judge.
+//! - `world`: surrounds the nodes. `judge`: finds violations. Neither imports the other.
+//! - `guests`: users' programs and Apache Kafka's servers, as nodes of the world.
 
-#[path = "../scenario/src/lib.rs"]
-pub mod scenario;
-#[path = "../world/src/lib.rs"]
-pub mod world;
-#[path = "../trace/src/lib.rs"]
-pub mod trace;
-#[path = "../judge/src/lib.rs"]
-pub mod judge;
-#[path = "../judge/src/check/mod.rs"]
-pub mod check;
-#[path = "../guests/src/lib.rs"]
-pub mod guests;
 pub mod acted;
-#[path = "../trace/src/secrets/mod.rs"]
-pub mod secrets;
 mod redaction;
-#[path = "../scenario/src/words.rs"]
-pub mod words;
+mod outcomes;
 
-#[path = "../world/src/cpu.rs"]
-mod cpu;
-#[path = "../scenario/src/family.rs"]
-pub mod family;
 pub mod panics;
 pub mod run;
 pub mod simulate;
+
+pub use trial_guests as guests;
+pub use trial_judge::{self as judge, check};
+pub use trial_scenario::{self as scenario, family, words};
+pub use trial_trace::{self as trace, secrets};
+pub use trial_world as world;
+use trial_world::cpu;
 
 pub use family::trunk_seed;
 pub use judge::{history, mirror, require};

@@ -8,26 +8,24 @@ use crate::{
     judge::{journal::InputTrail, unshown::Unshown},
 };
 
-impl Secrets {
-    pub(crate) fn redact_run(&self, run: &mut Run) {
-        if self.is_empty() {
-            return;
-        }
-        let excused = run.excused.iter_mut().map(|it| &mut it.first);
-        let violations = run.violations.iter_mut().chain(&mut run.against).chain(excused);
-        let unshown = run.unshown.iter_mut().filter_map(|it| match it {
-            Unshown::Program(why) => Some(why),
-            _ => None,
-        });
-        let reasons = unshown.chain(run.not_judged.values_mut().map(|it| &mut it.why));
-        for text in violations.flat_map(of_violation).chain(reasons).chain(of_programs(&mut run.programs)) {
-            *text = self.redacted(text);
-        }
-        for (goal, count) in std::mem::take(&mut run.assertions) {
-            // Two goals may differ only in a secret. One that was never reached must still show.
-            let known = run.assertions.entry(self.redacted(&goal)).or_insert(count);
-            *known = count.min(*known);
-        }
+pub(crate) fn redact_run(secrets: &Secrets, run: &mut Run) {
+    if secrets.is_empty() {
+        return;
+    }
+    let excused = run.excused.iter_mut().map(|it| &mut it.first);
+    let violations = run.violations.iter_mut().chain(&mut run.against).chain(excused);
+    let unshown = run.unshown.iter_mut().filter_map(|it| match it {
+        Unshown::Program(why) => Some(why),
+        _ => None,
+    });
+    let reasons = unshown.chain(run.not_judged.values_mut().map(|it| &mut it.why));
+    for text in violations.flat_map(of_violation).chain(reasons).chain(of_programs(&mut run.programs)) {
+        *text = secrets.redacted(text);
+    }
+    for (goal, count) in std::mem::take(&mut run.assertions) {
+        // Two goals may differ only in a secret. One that was never reached must still show.
+        let known = run.assertions.entry(secrets.redacted(&goal)).or_insert(count);
+        *known = count.min(*known);
     }
 }
 

@@ -17,7 +17,7 @@ use crate::{
         totals::ClientTotals,
         unshown::Unshown,
     },
-    trace::{Reader, digest::Digest, names::RunNames, world_event::Phase},
+    trace::{Reader, digest::Digest, names::RunNames},
 };
 
 /// The engine that runs the nodes. The trace is the same on both.
@@ -28,16 +28,6 @@ pub enum Engine {
     Direct,
     /// Runs every node as a task of the production loop, in a random order within each instant.
     Tasks(Scheduling),
-}
-
-/// How [`Engine::Tasks`] orders its tasks. The trace does not depend on it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Scheduling {
-    /// The seed from which the scheduler draws its order.
-    pub seed: u64,
-    /// The scheduler draws which node steps next. This many idle tasks, which do nothing, take part in each draw. So
-    /// another number gives another order with the same seed.
-    pub noise: usize,
 }
 
 impl Engine {
@@ -90,17 +80,6 @@ pub struct Options {
     pub progress: Option<Box<dyn FnMut(Progress) -> bool + Send>>,
 }
 
-/// How far a run has come.
-#[derive(Clone, Copy, Debug)]
-pub struct Progress {
-    /// The simulated time.
-    pub at: Instant,
-    /// The current phase.
-    pub phase: Phase,
-    /// When the phase ends at the latest. If a settle phase goes into overtime, this moves on.
-    pub phase_ends: Instant,
-}
-
 /// The result of a `sometimes` goal: an event that must occur.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Goal {
@@ -120,6 +99,7 @@ impl Goal {
 }
 
 pub use crate::trace::fault_record::FaultRecord;
+pub use crate::world::{Progress, engine::tasks::Scheduling};
 
 /// The result of a run.
 #[derive(Debug)]

@@ -26,20 +26,21 @@ use std::{
 };
 
 use trial_model::{
-    config::{
-        Assignor, AutoOffsetReset, BrokerConfig, ConsumerConfig, ControllerConfig, GroupProtocolChoice,
-        MetadataVersion, ProducerConfig, TextSetting,
-    },
+    config::{Assignor, AutoOffsetReset, ConsumerConfig, GroupProtocolChoice, ProducerConfig, TextSetting},
     machine::NodeSetup,
     node::Role,
     processor::{ProcessingGuarantee, ProcessorConfig},
-    protocol::features::{Feature, TRANSACTION_VERSION},
-    rng::Rng,
+    protocol::features::TRANSACTION_VERSION,
     time::Instant,
     units::{NodeId, NodeRole, NodeSet},
 };
 
-pub use crate::scenario::broker_configs::broker_config;
+use crate::judge::require::Required;
+use crate::scenario::broker_configs::level_of_brokers;
+pub use crate::scenario::{
+    broker_configs::{broker_config, controller_config},
+    family::nth_seed,
+};
 use crate::{
     check::{
         CATALOGUE, Gap, Inspector, Judge, Kind, MemberInfo, Need, NotJudged, Reason, Violation, blinded_by,
@@ -58,13 +59,13 @@ use crate::{
     scenario::{
         Scenario,
         file::{self, Actor, Client, ClusterStart, Config, Coordination, Start, apply},
-        min_insync,
         values::{CheckName, Selector, Spread},
     },
     trace::{
         Recorder,
         digest::Digest,
         names::{RunNames, SharedNames, VERIFY},
+        observer::Observer,
     },
     world::{
         Observers, Observing, Outcome, SimulatedNode, Tally, World,
@@ -84,7 +85,6 @@ use self::{hosting::Results, links::network_of};
 pub use self::{
     hosting::{prepare_kafka, prepare_programs},
     judging::setup_of,
-    security::auth_setup,
 };
 
 /// Runs a scenario with a seed.
@@ -178,7 +178,7 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
     };
     let theirs = world.take_partner().map(|it| hosting::finish(it, &Default::default(), panic.is_none()));
     let outcome = hosting::finish(world, &inputs, panic.is_none());
-    let judges = [outcome.world.judge.as_ref(), theirs.as_ref().and_then(|it| it.world.judge.as_ref())];
+    let judges = [outcome.judge.as_ref(), theirs.as_ref().and_then(|it| it.judge.as_ref())];
     let compared = two_clusters::compare(scenario, judges);
     let panic = panic.filter(|_| !options.without.contains("no_panics"));
     let mut run = report(scenario, seed, outcome, panic, &names, options);
@@ -203,7 +203,7 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
     let whole_seed = scenario.cluster_seed(seed);
     let seed = scenario.first_seed(whole_seed);
     let all_nodes = AllNodes::of(scenario);
-    for (node, name) in all_nodes.called() {
+    for (node, name) in scenario.client_names() {
         names.get().call(node, &name);
     }
     names.get().combined = scenario.topology.combined_nodes();
@@ -280,23 +280,24 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
     let mut recorder = Recorder::hiding(secrets);
     options.readers.drain(..).for_each(|reader| recorder.add(reader));
     options.scribe.iter().for_each(|scribe| recorder.add(scribe.reader()));
+    let judge = judge.map(|judge| Box::new(judge) as Box<dyn Observer>);
     let observers = Observers { recorder, tally: Tally::new(all_nodes.built_in.auditor), judge, names: seen };
     let mut world = World::new(
         node_setups.collect(),
         network,
         director,
-        inspector,
         Observing::new(observers, options.threads),
         names.clone(),
         options.progress.take(),
     );
+    inspector.into_iter().for_each(|inspector| world.add_watch(inspector));
     world.combine(scenario.topology.combined_nodes());
     if options.timeline {
         world.keep_disk_usage();
     }
     world.use_pods(scenario);
     if options.acted && scenario.kafka.is_none() {
-        world.setting_watch = Some(Box::new(all_nodes.setting_watch(scenario)));
+        world.add_watch(all_nodes.setting_watch(scenario));
     }
     if let Some((at, seed)) = options.reseed {
         world.reseed_at(at, scenario.cluster_seed(seed));
@@ -367,16 +368,6 @@ impl AllNodes {
             .chain(self.has_mirror.then_some(MIRROR))
             .chain(self.has_verify.then_some(VERIFY))
             .collect()
-    }
-
-    /// The clients' names. Brokers and controllers are called by their role and number.
-    pub fn called(&self) -> Vec<(NodeId, String)> {
-        let clients = self.clients.iter().map(|client| (client.id, client.name.clone()));
-        let BuiltInClients { setup, auditor, prober } = self.built_in;
-        let built_in = [(setup, "setup".into()), (auditor, "auditor".into()), (prober, "prober".into())];
-        let mirror = self.has_mirror.then(|| (MIRROR, trial_model::mirror::NAME.into()));
-        let verify = self.has_verify.then(|| (VERIFY, file::Verify::NAME.into()));
-        clients.chain(built_in).chain(mirror).chain(verify).collect()
     }
 
     /// What a node runs, with its configuration.
@@ -516,35 +507,6 @@ pub fn server_role(topology: &file::Topology, node: NodeId) -> Role {
         (_, Coordination::KRaft) => Role::Controller(controller_config(topology, node)),
         (_, Coordination::ZooKeeper) => Role::ZooKeeper(topology.zookeeper_settings(node)),
     }
-}
-
-/// The configuration of a controller.
-pub fn controller_config(topology: &file::Topology, node: NodeId) -> ControllerConfig {
-    let mut config = ControllerConfig::default();
-    let own = topology.node_config.get(&node.to_string());
-    apply(&topology.controller_config, own, |key, value| config.set(key, value).is_ok());
-    // The setting belongs to the cluster, and scenarios give it to the brokers.
-    let set = |of: &Config| of.contains_key(TRANSACTION_VERSION);
-    if !set(&topology.controller_config) && !own.is_some_and(set) {
-        config.transaction_version = level_of_brokers(topology);
-    }
-    let first = topology.first_metadata_version();
-    if config.metadata_version.0.is_none() && first < MetadataVersion::NEWEST {
-        config.metadata_version.0 = Some(first);
-    }
-    if config.min_insync_replicas.0.is_none() {
-        config.min_insync_replicas.0 = min_insync::of_silent_controllers(topology);
-    }
-    config
-}
-
-/// The `transaction.version` that the brokers' settings give a new cluster.
-fn level_of_brokers(topology: &file::Topology) -> u32 {
-    let mut config = BrokerConfig::default();
-    apply(&topology.broker_config, None, |key, value| config.set(key, value).is_ok());
-    let highest =
-        Feature::named(TRANSACTION_VERSION).map(|it| it.first_level(topology.first_metadata_version()));
-    config.transaction_version.min(highest.map_or(u32::MAX, u32::from))
 }
 
 /// Gives a producer the brokers' `transaction.version`, as if it had asked them, unless its own settings have one.
@@ -737,7 +699,7 @@ fn aborts_every(topology: &file::Topology) -> Duration {
 fn report(
     scenario: &Scenario,
     seed: u64,
-    Results { world: outcome, mut programs }: Results,
+    Results { world: outcome, judge, setting_watch, mut programs }: Results,
     panic: Option<panics::Panic>,
     names: &SharedNames,
     options: &Options,
@@ -749,7 +711,6 @@ fn report(
         steps,
         ended,
         complete,
-        judge,
         tally,
         faults,
         clients_began,
@@ -759,8 +720,8 @@ fn report(
         full_links,
         saturations,
         acted,
-        setting_watch,
         secrets,
+        ..
     } = outcome;
     let events = tally.events();
     let goals = scenario.properties.iter().filter(|p| p.check == CheckName::SOMETIMES).filter_map(|p| {
@@ -772,7 +733,7 @@ fn report(
     let mut violations: Vec<Violation> =
         judge.as_ref().map_or(Vec::new(), |judge| judge.violations().to_vec());
     for violation in &mut violations {
-        saturations.iter().for_each(|it| it.explain(violation, &names.get()));
+        saturations.iter().for_each(|it| crate::judge::saturation::explain(it, violation, &names.get()));
     }
     let of_world = programs.unrecovered.drain(..).chain(programs.arrivals.violations.drain(..));
     for it in of_world.filter(|it| !options.without.contains(it.check)) {
@@ -911,7 +872,7 @@ fn report(
         run.acted = watch.finish(scenario, &run, acted, gap);
     }
     run.programs.notes.extend(options.keep_files.iter().flat_map(|it| secrets.redact_files(it)));
-    secrets.redact_run(&mut run);
+    crate::redaction::redact_run(&secrets, &mut run);
     run
 }
 
@@ -957,11 +918,6 @@ fn asked_for(scenario: &Scenario) -> Vec<&'static str> {
         }
     }
     names
-}
-
-/// The seed of run number `index` in a series that begins with the seed `base`.
-pub fn nth_seed(base: u64, index: u64) -> u64 {
-    Rng::named(base, &format!("seed/{index}")).next_u64()
 }
 
 /// Runs a scenario and returns only the digest.

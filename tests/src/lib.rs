@@ -5,6 +5,7 @@ pub mod project;
 
 use std::path::{Path, PathBuf};
 
+use trial::judge::expectation::Expectation;
 use trial::{Engine, Options, Run, Scenario, trace::Golden};
 
 // Tests simulate with the program's allocator.

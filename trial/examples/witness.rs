@@ -79,7 +79,7 @@ fn seen(bug: Bug, runs: u64, base: u64) -> BTreeMap<&'static str, (u64, Scenario
 fn keep(out: &Path, check: &str, bug: Bug, scenario: &Scenario) -> std::io::Result<()> {
     let mut scenario = scenario.clone();
     scenario.seed = scenario.seed.or(Some(Seed(1)));
-    if let Ok(check) = check.parse::<CheckName>() {
+    if let Ok(check) = trial_library::names::check_name(check) {
         scenario.properties = vec![trial::scenario::file::Property {
             check,
             topic: None,

@@ -11,6 +11,7 @@
 //! - `judging`: what they ask and tell the judge.
 //! - `visit`: stops the world, for a look into the machine of a program or a server.
 //! - `outcome`: what a run knows of them at its end.
+//! - `containers`: whether their images and volumes exist.
 //! - `contacts`: the names and services that a program has used.
 //! - `hang`: a moment at which a program hangs.
 //! - `stall`: a stall of one of its threads.
@@ -32,6 +33,7 @@ mod judging;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 pub mod visit;
 mod outcome;
+pub mod containers;
 pub mod contacts;
 pub mod hang;
 pub mod stall;
@@ -42,7 +44,12 @@ use trial_model::time::Instant;
 #[cfg(feature = "wire")]
 pub use self::inputs::{Inputs, add_inputs};
 pub use self::{machines::*, outcome::ProgramOutcome};
-use crate::{scenario::Scenario, world::World};
+use self::{scenario::Scenario, world::World};
+use crate as guests;
+use trial_judge::{self as judge, check};
+use trial_scenario::{self as scenario, family, words};
+use trial_trace as trace;
+use trial_world as world;
 
 /// Builds the world of a short run that fills a cache: with seed 1, without a judge or guests, and ending at an instant.
 pub type WarmUpWorld = fn(&Scenario, Instant) -> World;

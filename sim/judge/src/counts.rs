@@ -57,7 +57,7 @@ pub struct StoreTotal {
 
 impl History {
     /// Whether a record of a processor is there for every reader.
-    pub(crate) fn counts(&self, sent: &SentRecord) -> bool {
+    pub fn counts(&self, sent: &SentRecord) -> bool {
         match self.transaction_of(sent) {
             Some(transaction) => transaction.outcome == TransactionOutcome::Committed,
             None => sent.outcome == SendOutcome::Acked,

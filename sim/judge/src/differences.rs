@@ -17,11 +17,12 @@ use trial_model::{
 
 use self::delays::Delays;
 use super::{
-    require::{Delay, LimitedLatencies, Requirement},
+    require::{Delay, LimitedLatencies},
     scene::Scene,
     setup::{ClientKind, JudgeSetup},
     state::Cluster,
 };
+use crate::require::Required;
 use crate::{
     scenario::{
         Scenario,
@@ -202,7 +203,7 @@ impl fmt::Display for Difference {
 }
 
 /// The differences that a run of the model has touched.
-pub(crate) fn touched_by(scenario: &Scenario, scene: Scene<'_>) -> Vec<&'static Difference> {
+pub fn touched_by(scenario: &Scenario, scene: Scene<'_>) -> Vec<&'static Difference> {
     DIFFERENCES.iter().filter(|it| scenario.kafka.is_none() && (it.shows)(scenario, scene)).collect()
 }
 
@@ -308,7 +309,7 @@ impl Touched {
         node: NodeId,
         event: &Event,
     ) {
-        if setup.required.iter().any(Requirement::limits_latency) {
+        if setup.required.iter().any(crate::require::limits_latency) {
             self.delays.hear(cluster, now, node, event);
         }
         let quorum = &cluster.quorum;

@@ -131,18 +131,18 @@ pub struct Wait {
 }
 
 impl Wait {
-    pub(crate) fn of(node: NodeId, peer: Option<NodeId>, apis: &'static [ApiKey]) -> Wait {
+    pub fn of(node: NodeId, peer: Option<NodeId>, apis: &'static [ApiKey]) -> Wait {
         Wait { node, peer, apis, partition: None, silent: None, unused: None, withheld: None }
     }
 
-    pub(crate) fn about(self, partition: TopicPartition) -> Wait {
+    pub fn about(self, partition: TopicPartition) -> Wait {
         Wait { partition: Some(partition), ..self }
     }
 }
 
 impl Violation {
     /// A violation that is itself a wrong decision of `node`.
-    pub(crate) fn of(
+    pub fn of(
         finding: Finding,
         names: &dyn EventNames,
         node: NodeId,
@@ -160,12 +160,12 @@ impl Violation {
         self.evidence.decided.or((!usual.kinds.is_empty()).then_some(usual))
     }
 
-    pub(crate) fn decided(mut self, event: impl Into<Option<Cited>>) -> Violation {
+    pub fn decided(mut self, event: impl Into<Option<Cited>>) -> Violation {
         self.evidence.decided = event.into();
         self
     }
 
-    pub(crate) fn answered(mut self) -> Violation {
+    pub fn answered(mut self) -> Violation {
         self.evidence.is_answer = true;
         self
     }
@@ -175,7 +175,7 @@ impl Violation {
         self
     }
 
-    pub(crate) fn against(mut self, event: Cited) -> Violation {
+    pub fn against(mut self, event: Cited) -> Violation {
         self.evidence.against = Some(event);
         self
     }
@@ -190,7 +190,7 @@ impl Violation {
         self
     }
 
-    pub(crate) fn waiting(mut self, wait: impl Into<Option<Wait>>) -> Violation {
+    pub fn waiting(mut self, wait: impl Into<Option<Wait>>) -> Violation {
         self.evidence.wait = wait.into();
         self
     }

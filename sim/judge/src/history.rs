@@ -27,7 +27,7 @@ mod finding;
 mod of_programs;
 
 #[allow(unused_imports, reason = "only programs need it, and not every system has them")]
-pub(crate) use finding::NAMED;
+pub use finding::NAMED;
 use finding::RecordIndex;
 pub use finding::Value;
 
@@ -124,7 +124,7 @@ pub struct Position {
     /// The next offset to read. `None` if the consumer may continue anywhere.
     pub next: Option<Offset>,
     /// The last record that it has read, and the offset.
-    pub(in crate::judge) last: Option<(u32, Offset)>,
+    pub(crate) last: Option<(u32, Offset)>,
     /// Whether the partition is assigned to the consumer.
     pub assigned: bool,
 }
@@ -238,9 +238,9 @@ pub struct History {
     /// What the user's programs have done besides sending records.
     pub programs: super::programs::ProgramHistory,
     /// How the requests of HTTP clients were served. It is known at the end of the run.
-    pub(crate) served: Vec<super::served::RequestTotals>,
+    pub served: Vec<super::served::RequestTotals>,
     of_programs: of_programs::ProgramRecords,
-    pub(crate) wire: super::wire::Wire,
+    pub wire: super::wire::Wire,
     /// When replicas have truncated which offsets.
     pub(super) truncations: Vec<(Instant, TopicPartition, Range<Offset>)>,
 }

@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use trial_model::{
     disk::DiskError,
-    event::{Event, EventKind, EventNames, HaltReason},
+    event::{EventKind, EventNames, HaltReason},
     machine::{Effects, Input, Machine, Outgoing},
-    node::{Node, Role},
+    node::Node,
     protocol::ApiKey,
-    security::InnerStep,
     time::{Instant, Now},
     units::{NodeId, NodeRole, NodeSet},
 };
@@ -22,24 +21,15 @@ use super::{
     scene::{Answer, CheckInfo, Inside, Inspect, Rest, Watch},
     setup::JudgeSetup,
 };
-use crate::trace::world_event::{Stop, WorldEvent};
+use crate::trace::{
+    observer::SteppedNode,
+    world_event::{Stop, WorldEvent},
+};
 
 /// The least time between two looks at a server at rest.
-pub(crate) const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
+pub const BETWEEN_LOOKS: Duration = Duration::from_millis(250);
 /// A node spins if it is woken in every microsecond for so long.
 pub(crate) const SPIN: Duration = Duration::from_millis(20);
-
-/// A node right after its step, as the world shows it.
-pub(crate) trait Stepped {
-    /// Its id, its settings and its memory.
-    fn process(&self) -> (NodeId, &Role, &Node);
-    /// Its own steps, if it is behind TLS or SASL.
-    fn inner_steps(&self) -> Option<&[InnerStep]>;
-    /// What checks see of it.
-    fn inside<'a>(&'a self, at: Instant, events: &'a [Event]) -> Inside<'a>;
-    /// Whether it is at [`Rest`], if the step has asked nothing of its disks.
-    fn is_at_rest(&self, at: Instant) -> bool;
-}
 
 /// Runs the enabled checks that look into a node's memory.
 ///
@@ -80,11 +70,7 @@ struct Watched {
 
 impl Inspector {
     /// An inspector for a cluster that has not started yet. Of the checks in `all`, it runs those that `setup` enables.
-    pub(crate) fn by(
-        all: Vec<(CheckInfo, Watch)>,
-        setup: &JudgeSetup,
-        names: Box<dyn EventNames>,
-    ) -> Inspector {
+    pub fn by(all: Vec<(CheckInfo, Watch)>, setup: &JudgeSetup, names: Box<dyn EventNames>) -> Inspector {
         let (mut checks, mut of_checks, mut of_api) = (Vec::new(), Vec::new(), Vec::new());
         let mut of_kind = vec![0; EventKind::ALL.len()];
         for (info, watch) in all {
@@ -116,7 +102,7 @@ impl Inspector {
 
     /// Takes the input of a node, before its step. `local` has its own clocks.
     #[inline]
-    pub(crate) fn takes(&mut self, at: Instant, local: Now, index: usize, input: &Input) {
+    pub fn takes(&mut self, at: Instant, local: Now, index: usize, input: &Input) {
         if self.nodes.len() <= index {
             self.nodes.resize_with(index + 1, Watched::default);
         }
@@ -147,14 +133,9 @@ impl Inspector {
 
     /// Runs the checks that a step concerns, before its effects are carried out. Returns whether the run must end.
     #[inline]
-    pub(crate) fn stepped(
-        &mut self,
-        at: Instant,
-        index: usize,
-        effects: &Effects,
-        node: impl Stepped,
-    ) -> bool {
-        let inside = || node.inside(at, &effects.events);
+    pub fn stepped(&mut self, at: Instant, index: usize, effects: &Effects, node: &SteppedNode<'_>) -> bool {
+        let &SteppedNode { id, role, state, inner_steps, clock, machine } = node;
+        let inside = || Inside { node: id, state, machine, now: clock.now(at), events: &effects.events };
         let concerned = effects.events.iter().fold(0, |all, event| all | self.of_kind[event.kind() as usize]);
         if concerned != 0 {
             self.inspect(at, concerned, inside());
@@ -163,7 +144,6 @@ impl Inspector {
             self.sends(at, index, mail, &inside);
         }
         let watched = &mut self.nodes[index];
-        let (id, role, state) = node.process();
         if effects.halt.is_some() && matches!(state, Node::Broker(it) if it.is_starting()) {
             self.crashed.insert(id);
         }
@@ -175,7 +155,7 @@ impl Inspector {
             let all = self.names.iter().zip(&self.checks);
             all.filter_map(|(check, it)| Some(Monitor { check, rule: it.monitor(process)? })).collect()
         };
-        let has_stepped = match node.inner_steps() {
+        let has_stepped = match inner_steps {
             None => {
                 watched.monitors.stepped(&step, new);
                 true
@@ -191,7 +171,7 @@ impl Inspector {
             && has_stepped
             && effects.disk.is_empty()
             && effects.halt.is_none()
-            && node.is_at_rest(at)
+            && machine.is_at_rest(at, state)
         {
             self.look(at, index, inside(), &step);
         }
@@ -300,7 +280,7 @@ impl Inspector {
     }
 
     /// The evidence that monitors have lacked.
-    pub(crate) fn into_gaps(self) -> Vec<Gap> {
+    pub fn into_gaps(self) -> Vec<Gap> {
         self.gaps
     }
 

@@ -15,9 +15,9 @@ use crate::trace::world_event::WorldEvent;
 #[derive(Debug, Default)]
 pub struct ArrivalOutcome {
     /// The broken rules. The report moves them to the run's violations.
-    pub(crate) violations: Vec<Violation>,
+    pub violations: Vec<Violation>,
     /// Why the run is inconclusive.
-    pub(crate) doubts: Vec<String>,
+    pub doubts: Vec<String>,
     /// A sentence for each destination that has passed.
     pub checked: Vec<String>,
     /// The id that [`World::follow_input`](crate::world::World::follow_input) has asked for.
@@ -52,7 +52,7 @@ pub struct TrailStep {
 }
 
 #[allow(dead_code, reason = "only programs need it, and not every system has them")]
-pub(crate) struct JournalEntry {
+pub struct JournalEntry {
     pub number: usize,
     pub at: Instant,
     pub node: NodeId,
@@ -62,7 +62,7 @@ pub(crate) struct JournalEntry {
 /// A batch in a program's Produce request.
 #[derive(Clone, Debug)]
 #[allow(dead_code, reason = "only programs need it, and not every system has them")]
-pub(crate) struct ProgramBatch {
+pub struct ProgramBatch {
     pub partition: TopicPartition,
     pub batch: Batch,
     /// The tag of its first record. `None` if it is sent again after its acknowledgement.
@@ -70,7 +70,7 @@ pub(crate) struct ProgramBatch {
 }
 
 #[derive(Default)]
-pub(crate) struct Journal {
+pub struct Journal {
     pub entries: Vec<JournalEntry>,
     pub world: Vec<(usize, Instant, WorldEvent)>,
     pub batches: Vec<(Instant, NodeId, ProgramBatch)>,

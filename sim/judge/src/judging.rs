@@ -37,6 +37,8 @@ use super::{
     },
     wire::WireFact,
 };
+use crate::require::Required;
+pub use crate::trace::observer::{Recovery, SHORTEST_AUDIT};
 use crate::{
     scenario::file::Verify,
     trace::{
@@ -49,22 +51,6 @@ use crate::{
 const TICK: Duration = Duration::from_millis(100);
 /// A liveness check that held so shortly before the end of a run is not reported before one that did not.
 const MOMENT: Duration = Duration::from_secs(3);
-/// The audit lasts at least this long, so that its records arrive before the checks look for them.
-pub(crate) const SHORTEST_AUDIT: Duration = Duration::from_secs(1);
-
-/// Whether the cluster has recovered from the faults, as the checks see it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Recovery {
-    /// No work is left to do.
-    Settled,
-    /// A broker is not registered yet. It may be waiting for its old session to expire.
-    WaitsForSessions,
-    /// The remaining work may be waiting only for a client's timeout.
-    WaitsForClients,
-    /// Work is left that needs no more time than the settle phase has.
-    Unsettled,
-}
-
 /// Judges a run: which checks fail?
 pub struct Judge {
     found: Found,
@@ -72,9 +58,9 @@ pub struct Judge {
     cluster: Cluster,
     history: History,
     accounts: Accounts,
-    pub(crate) client_watch: ClientWatch,
+    pub client_watch: ClientWatch,
     /// Only runs with programs and inputs have one.
-    pub(crate) journal: Option<Journal>,
+    pub journal: Option<Journal>,
     /// What the clients got, and the result of [`Ledger::lost`]. `None` before the end of the run.
     clients: Option<(ClientTotals, [Vec<u32>; 2])>,
     /// What the user's system may need and did not get, although the scenario does not require it.
@@ -103,11 +89,7 @@ pub struct Judge {
 
 impl Judge {
     /// A judge for a cluster that has not started yet. Of `checks`, it runs those that `setup` enables.
-    pub(crate) fn by(
-        checks: Vec<(CheckInfo, Watch)>,
-        setup: JudgeSetup,
-        names: Box<dyn EventNames>,
-    ) -> Judge {
+    pub fn by(checks: Vec<(CheckInfo, Watch)>, setup: JudgeSetup, names: Box<dyn EventNames>) -> Judge {
         let checks = checks.into_iter().filter(|(info, _)| match info.of_programs {
             true => !setup.programs.is_empty() && !setup.except.contains(info.name),
             false => setup.enables(info.name) && info.applies_under(setup.coordination),
@@ -171,7 +153,7 @@ impl Judge {
     }
 
     /// Takes the gaps that an [`Inspector`](super::Inspector) has met.
-    pub(crate) fn take_gaps(&mut self, gaps: Vec<Gap>) {
+    pub fn take_gaps(&mut self, gaps: Vec<Gap>) {
         self.gaps.extend(gaps);
     }
 
@@ -198,7 +180,7 @@ impl Judge {
     }
 
     /// Takes the totals of the HTTP clients. Call this before [`Judge::finish`].
-    pub(crate) fn take_served(&mut self, served: Vec<super::served::RequestTotals>) {
+    pub fn take_served(&mut self, served: Vec<super::served::RequestTotals>) {
         self.history.served = served;
     }
 
@@ -521,7 +503,8 @@ impl Judge {
             self.against.extend(no_excuse::beside(&self.against, excused));
         }
         let required = self.setup.required.iter().filter(|it| is_on(it.info().name));
-        self.history.touched.limited = required.flat_map(|it| it.limited_latencies(run)).collect();
+        self.history.touched.limited =
+            required.flat_map(|it| crate::require::limited_latencies(it, run)).collect();
         self.clients = Some((clients, lost));
     }
 
@@ -538,17 +521,17 @@ impl Judge {
     }
 
     /// All that is known of the cluster, to compare it with another one.
-    pub(crate) fn books(&self) -> Books<'_> {
+    pub fn books(&self) -> Books<'_> {
         Books { scene: self.scene(), accounts: &self.accounts }
     }
 
     /// From now on, keeps what [`Judge::timeline`] needs.
-    pub(crate) fn keep_timeline(&mut self) {
+    pub fn keep_timeline(&mut self) {
         self.accounts.keep_timeline();
     }
 
     /// The run over time. Empty unless it was kept.
-    pub(crate) fn timeline(&self, around: Surroundings<'_>) -> Timeline {
+    pub fn timeline(&self, around: Surroundings<'_>) -> Timeline {
         self.accounts.timeline(self.scene(), around)
     }
 
@@ -586,7 +569,7 @@ impl Judge {
     }
 
     /// The states of all records so far.
-    pub(crate) fn ledger(&self) -> Ledger<'_> {
+    pub fn ledger(&self) -> Ledger<'_> {
         self.accounts.ledger(self.scene())
     }
 

@@ -20,7 +20,7 @@ impl<T> Default for Lag<T> {
 
 impl<T> Lag<T> {
     /// Takes a sample if the last one is a second old.
-    pub(crate) fn look(&mut self, at: Instant, lag: Duration, look: impl FnOnce() -> T) {
+    pub fn look(&mut self, at: Instant, lag: Duration, look: impl FnOnce() -> T) {
         if self.seen.back().is_some_and(|(last, _)| at.since(*last) < EVERY) {
             return;
         }
@@ -31,7 +31,7 @@ impl<T> Lag<T> {
     }
 
     /// The newest sample that is at least `lag` old; `None` if there is none.
-    pub(crate) fn then(&self, at: Instant, lag: Duration) -> Option<&T> {
+    pub fn then(&self, at: Instant, lag: Duration) -> Option<&T> {
         self.seen.iter().rev().find(|(then, _)| at.since(*then) >= lag).map(|(_, seen)| seen)
     }
 }

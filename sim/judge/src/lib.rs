@@ -3,6 +3,8 @@
 //! - `scene`: what a check is and what it sees. The checks themselves are in [`crate::check`].
 //! - `needs`, `outcome`: the evidence that a rule needs, and whether it has held, was violated, excused or not judged.
 //! - `judging`, `inspector`: pass events and the memory of nodes to the checks.
+//! - `observing`: how the world reaches both.
+//! - `expectation`: compares the violations with what the scenario expects. `saturation`: waits for bandwidth.
 //! - `requests`, `overdue`: the requests that a server has not answered, and duties that it leaves undone.
 //! - `state`, `history`, `transactions`: the state of the cluster, and what clients did and learned.
 //! - `excuse`: what Kafka does not promise, one file for each thing that can happen.
@@ -24,6 +26,10 @@
 //! - `unread`: the records that wait for a consumer or a group.
 //! - `setup`, `lag`, `testing`: what the judge knows of a scenario, earlier states, and a bench for tests of checks.
 
+pub mod check;
+pub mod observing;
+pub mod expectation;
+pub mod saturation;
 pub mod client;
 pub mod consequences;
 pub mod differences;
@@ -38,17 +44,17 @@ pub mod transactions;
 pub mod state;
 pub(crate) mod evidence;
 pub(crate) mod mistake;
-pub(crate) mod findings;
-pub(crate) mod found;
-pub(crate) mod inspector;
+pub mod findings;
+pub mod found;
+pub mod inspector;
 mod judging;
-pub(crate) mod requests;
+pub mod requests;
 pub(crate) mod monitor;
 pub(crate) mod overdue;
-pub(crate) mod outside;
-pub(crate) mod scene;
-pub(crate) mod needs;
-pub(crate) mod outcome;
+pub mod outside;
+pub mod scene;
+pub mod needs;
+pub mod outcome;
 pub(crate) mod lag;
 pub mod losses;
 pub mod end_state;
@@ -56,20 +62,19 @@ pub mod counts;
 pub mod group_lag;
 pub(crate) mod replayed;
 pub(crate) mod layouts;
-pub(crate) mod setup;
+pub mod setup;
 pub(crate) mod unread;
 pub mod unshown;
-pub(crate) mod wire;
-pub(crate) mod untested;
+pub mod wire;
+pub mod untested;
 mod undecided;
-pub(crate) mod notes;
+pub mod notes;
 pub mod ledger;
 pub mod totals;
 pub mod require;
 #[cfg(test)]
 pub mod testing;
 
-pub(crate) use self::judging::SHORTEST_AUDIT;
 /// The former name of [`state`].
 pub use self::state as mirror;
 pub use self::{
@@ -78,3 +83,6 @@ pub use self::{
     judging::{Judge, Recovery},
     setup::{ClientInfo, ClientKind, FirstStart, JudgeSetup, MemberInfo, Patience, TopicRules, WorkPlan},
 };
+use crate as judge;
+use trial_scenario::{self as scenario, words};
+use trial_trace::{self as trace, secrets};

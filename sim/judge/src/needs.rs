@@ -131,7 +131,7 @@ impl Gap {
     }
 
     /// Whether the rule must not even look.
-    pub(crate) fn misleads(&self, rule: &str) -> bool {
+    pub fn misleads(&self, rule: &str) -> bool {
         self.need.prevents_false_violations() && self.blinds(rule)
     }
 

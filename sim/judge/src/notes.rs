@@ -8,7 +8,7 @@ use crate::{trace::names::RunNames, words::moment};
 
 /// A sentence each for refused system calls, restarts, logged failures, consumers that exited with records left, heartbeats,
 /// and unreached assertions.
-pub(crate) fn notes(ledger: &Ledger<'_>, names: &RunNames) -> Vec<String> {
+pub fn notes(ledger: &Ledger<'_>, names: &RunNames) -> Vec<String> {
     let history = ledger.scene.history;
     let calls = history.programs.refusals.iter().filter(|it| is_of_system_call(&it.1));
     let calls = calls.map(|(node, what)| format!("{} {what}", names.node_name(*node)));

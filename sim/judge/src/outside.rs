@@ -95,7 +95,7 @@ pub struct Callers<'a> {
 }
 
 impl<'a> Outside<'a> {
-    pub(crate) fn log(&self, id: TopicPartition) -> Option<&ShownLog<'a>> {
+    pub fn log(&self, id: TopicPartition) -> Option<&ShownLog<'a>> {
         self.logs.iter().find(|it| it.id == id)
     }
 
@@ -130,7 +130,7 @@ impl<'a> Outside<'a> {
 
 impl<'a> Exchange<'a> {
     /// The exchange as the answer of a controller. Which one has decided is unknown.
-    pub(crate) fn answer(&self, callers: Callers<'a>) -> Answer<'a> {
+    pub fn answer(&self, callers: Callers<'a>) -> Answer<'a> {
         Answer {
             by: NodeId::controller(1),
             to: self.client,
@@ -150,13 +150,13 @@ impl<'a> Exchange<'a> {
 
 impl ShownLog<'_> {
     /// The batches that end after `from`, and at `to` or before.
-    pub(crate) fn between(&self, from: Offset, to: Offset) -> &[Batch] {
+    pub fn between(&self, from: Offset, to: Offset) -> &[Batch] {
         let [from, to] = [from, to].map(|end| self.batches.partition_point(|it| it.end_offset() <= end));
         &self.batches[from.min(to)..to]
     }
 
     /// The content of a file, by its path from the log's directory.
-    pub(crate) fn read(&self, file: &str) -> Option<Vec<u8>> {
+    pub fn read(&self, file: &str) -> Option<Vec<u8>> {
         std::fs::read(self.directory.join(file)).ok()
     }
 

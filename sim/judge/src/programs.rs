@@ -24,15 +24,15 @@ pub struct ProgramHistory {
     /// The nodes that run programs.
     nodes: Vec<NodeId>,
     /// What they have printed.
-    pub(crate) output: ProgramOutput,
+    pub output: ProgramOutput,
     /// Their exits, and what may explain one.
     pub(crate) exits: Exits,
     /// What programs were refused, each as the end of a sentence.
     pub refusals: Vec<(NodeId, String)>,
     /// Whether a program has reached an assertion that can fail a run.
-    pub(crate) has_assertions: bool,
+    pub has_assertions: bool,
     /// The groups that programs have joined or have committed to.
-    pub(crate) groups: BTreeMap<GroupId, ProgramGroup>,
+    pub groups: BTreeMap<GroupId, ProgramGroup>,
     /// The commits that have moved a committed offset back.
     pub(crate) rewinds: Vec<Rewind>,
     /// The messages of the assertions that were reached and can fail a run. An `always` is a goal if it is declared, too.
@@ -42,16 +42,16 @@ pub struct ProgramHistory {
 }
 
 #[derive(Default)]
-pub(crate) struct ProgramGroup {
-    pub(crate) members: Vec<NodeId>,
-    pub(crate) committed: BTreeMap<TopicPartition, Offset>,
+pub struct ProgramGroup {
+    pub members: Vec<NodeId>,
+    pub committed: BTreeMap<TopicPartition, Offset>,
 }
 
 pub(crate) struct Rewind {
     pub(crate) at: Instant,
     pub(crate) node: NodeId,
     pub(crate) group: GroupId,
-    pub(crate) partition: TopicPartition,
+    pub partition: TopicPartition,
     pub(crate) from: Offset,
     pub(crate) to: Offset,
 }
@@ -113,7 +113,7 @@ impl ProgramHistory {
     }
 
     /// Adds what a program was refused.
-    pub(crate) fn with_refusals(&self, violation: Violation, node: NodeId) -> Violation {
+    pub fn with_refusals(&self, violation: Violation, node: NodeId) -> Violation {
         let refusals = self.refusals.iter().filter(|(refused, _)| *refused == node).take(SHOWN);
         refusals.fold(violation, |it, (_, what)| it.line(Label::Refused, format!("it {what}")))
     }

@@ -32,7 +32,7 @@ use super::{
 use crate::{
     scenario::file::{Coordination, Kafka},
     trace::world_event::WorldEvent,
-    world::disk::Disk,
+    trace::{observer::NodeMachine, stored::DiskFiles},
 };
 
 /// Whether a check demands that something bad never happens, or that something good happens in time.
@@ -189,10 +189,8 @@ pub struct Inside<'a> {
     pub node: NodeId,
     /// Its memory.
     pub state: &'a Node,
-    /// Its disk, including the page cache, before the disk operations of this step.
-    pub disk: &'a Disk,
-    /// The other disks of a broker with several log directories.
-    pub other_disks: &'a [Disk],
+    /// Its disks, including the page cache, before the disk operations of this step.
+    pub machine: &'a dyn NodeMachine,
     /// The time on its clocks.
     pub now: Now,
     /// The events of the step.
@@ -231,10 +229,16 @@ pub struct Answer<'a> {
 }
 
 impl<'a> Inside<'a> {
+    /// Its disks: one for each log directory.
+    pub fn disks(&self) -> impl Iterator<Item = &'a dyn DiskFiles> + use<'a> {
+        let machine = self.machine;
+        (0..).map_while(move |index| machine.disk(index))
+    }
+
     /// The disk that has the log of a partition.
-    pub fn disk_of(&self, partition: TopicPartition) -> &'a Disk {
-        let Node::Broker(broker) = self.state else { return self.disk };
-        broker.disk_of(partition).index().checked_sub(1).map_or(self.disk, |index| &self.other_disks[index])
+    pub fn disk_of(&self, partition: TopicPartition) -> &'a dyn DiskFiles {
+        let index = if let Node::Broker(broker) = self.state { broker.disk_of(partition).index() } else { 0 };
+        self.machine.disk(index).expect("a log is on a disk of its machine")
     }
 }
 
@@ -252,7 +256,7 @@ impl<'a> Scene<'a> {
 
 impl Scene<'_> {
     /// The leader of the quorum, or the controller on ZooKeeper.
-    pub(crate) fn controller(&self) -> Option<NodeId> {
+    pub fn controller(&self) -> Option<NodeId> {
         let on_zookeeper = self.cluster.ensemble.controller.map(|(node, _)| node);
         on_zookeeper.or_else(|| Some(self.cluster.quorum.leader()?.node))
     }
@@ -298,7 +302,7 @@ impl Scene<'_> {
 
 /// A rule that reads events. The judge has one instance for the run. A rule about clients has one for each process of a
 /// program, which gets only [`observe`](Self::observe) and [`finding`](Self::finding).
-pub(crate) trait Check: Send {
+pub trait Check: Send {
     /// What it listens to.
     fn hears(&self) -> Hears {
         Hears::default()
@@ -342,7 +346,7 @@ pub(crate) trait Check: Send {
 
 /// A rule that reads a process, right after its steps. The inspector has one instance for the run. That may give each
 /// process a [`monitor`](Self::monitor): an instance that gets only the methods from [`takes`](Self::takes) on.
-pub(crate) trait Inspect: Send {
+pub trait Inspect: Send {
     /// The events after which to look into the node.
     fn inspects(&self) -> &'static [EventKind] {
         &[]
@@ -389,7 +393,7 @@ pub(crate) trait Inspect: Send {
 }
 
 /// What a check looks at.
-pub(crate) enum Watch {
+pub enum Watch {
     /// The events of nodes.
     Stated(Box<dyn Check>),
     /// The memory of nodes.

@@ -5,9 +5,10 @@ use trial_model::time::Instant;
 use super::{
     client::commits::Commits,
     ledger::{Ledger, Reader, ReaderKind},
-    require::{LagLimits, Outcome, Requirement, WaitLimits, limit_note},
+    require::{Outcome, Requirement, limit_note},
     totals::Waits,
 };
+use crate::scenario::require::{LagLimits, WaitLimits};
 use crate::{
     trace::names::VERIFY,
     words::{brief, moment, records},
@@ -72,7 +73,7 @@ fn unknown_start(ledger: &Ledger<'_>, group: Option<&str>) -> Option<String> {
 fn committed_late(ledger: &Ledger<'_>, commits: &Commits, limits: &LagLimits) -> Option<String> {
     limited_groups(ledger, limits).find_map(|reader| {
         let latencies = commits.latencies(ledger, &reader)?;
-        let (what, took, limit) = limits.exceeded_by(Waits::of(latencies)?)?;
+        let (what, took, limit) = crate::require::exceeded_by(limits, Waits::of(latencies)?)?;
         let latency = format!("{what} {} {}", brief(took), limit_note(limit));
         let doubt = "The wire does not show when it processed them: commit more often (auto.commit.interval.ms), or raise the limit";
         Some(format!("{} fetched records in time, and committed them late: {latency}. {doubt}", reader.name))

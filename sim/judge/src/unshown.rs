@@ -3,11 +3,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use trial_model::{
-    client::pattern::Pattern,
-    protocol::ErrorCode,
-    units::{NodeId, NodeSet},
-};
+use trial_model::{client::pattern::Pattern, protocol::ErrorCode, units::NodeSet};
 
 use super::{
     Judge,
@@ -15,6 +11,7 @@ use super::{
     history::SendOutcome,
     untested::untested,
 };
+use crate::trace::attempts::Attempts;
 use crate::{
     scenario::{
         Scenario,
@@ -183,31 +180,6 @@ fn acked_records(judge: &Judge, names: &RunNames) -> BTreeMap<String, usize> {
         }
     }
     acked
-}
-
-/// Which consumers have read a record, and which topics could not be created.
-#[derive(Clone, Debug, Default)]
-pub struct Attempts {
-    /// Consumers that read a record.
-    pub readers: NodeSet,
-    /// The last error of each topic that an operator tried to create.
-    pub refused: BTreeMap<String, ErrorCode>,
-}
-
-impl Attempts {
-    /// A consumer has read a record.
-    pub fn read(&mut self, node: NodeId) {
-        if !self.readers.contains(node) {
-            self.readers.insert(node);
-        }
-    }
-
-    /// An operator's request got its response. `what` describes the request.
-    pub fn answered(&mut self, what: &str, error: Option<ErrorCode>) {
-        if let (Some(topic), Some(error)) = (what.strip_prefix("create topic "), error) {
-            self.refused.insert(topic.into(), error);
-        }
-    }
 }
 
 #[cfg(test)]

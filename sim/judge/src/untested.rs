@@ -36,7 +36,7 @@ struct TopicRecords<'a> {
 }
 
 /// Why the run says nothing about a program. `None` if each has worked, or if the scenario is not about Kafka.
-pub(crate) fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<String> {
+pub fn untested(scenario: &Scenario, ledger: &Ledger<'_>) -> Option<String> {
     let scene = ledger.scene;
     let nodes = |name: &str| {
         scene.setup.clients.iter().filter(|it| it.application == name).map(|it| it.node).collect()

@@ -20,7 +20,7 @@ use super::{exits::SIGABRT, failure::output::failure_in, needs::Gap, programs::h
 /// One thing that a program has done on the network.
 #[derive(Clone, Debug)]
 #[allow(dead_code, reason = "only programs make facts, and not every system has them")]
-pub(crate) enum WireFact {
+pub enum WireFact {
     /// It has tried to connect to a broker, or to a port that looks like one of Kafka.
     DialsKafka,
     /// It dials this broker. With the address, if the broker has left it.
@@ -78,18 +78,18 @@ pub(crate) enum WireFact {
 
 /// What a program's supervisor knows of an exit.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ExitFacts {
-    pub(crate) is_restarted: bool,
+pub struct ExitFacts {
+    pub is_restarted: bool,
     /// During startup: a program that was not up yet.
-    pub(crate) starting_peer: Option<NodeId>,
+    pub starting_peer: Option<NodeId>,
     /// The program to which the process held a broken connection.
-    pub(crate) lost_peer: Option<NodeId>,
+    pub lost_peer: Option<NodeId>,
 }
 
 /// An end of a log, as ListOffsets has returned it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[allow(dead_code, reason = "only programs make facts, and not every system has them")]
-pub(crate) enum ListedEnd {
+pub enum ListedEnd {
     Earliest(Offset),
     Latest(Offset),
 }
@@ -103,27 +103,27 @@ struct Hindrance {
 
 /// The hashes of a record's key and value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct RecordHash {
-    pub(crate) key: Option<u64>,
-    pub(crate) value: u64,
+pub struct RecordHash {
+    pub key: Option<u64>,
+    pub value: u64,
 }
 
 /// A record that a program has sent.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct WireRecord {
+pub struct WireRecord {
     pub(crate) hash: RecordHash,
-    pub(crate) timestamp: Timestamp,
+    pub timestamp: Timestamp,
     pub(crate) acks: Acks,
     /// The first acknowledgement, or else the last error.
-    pub(crate) response: Option<(Instant, Result<Offset, ErrorCode>)>,
+    pub response: Option<(Instant, Result<Offset, ErrorCode>)>,
     pub(crate) reused_sequence: Option<Sequence>,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct WireFetch {
-    pub(crate) at: Instant,
-    pub(crate) offsets: Range<Offset>,
-    pub(crate) read_committed: bool,
+pub struct WireFetch {
+    pub at: Instant,
+    pub offsets: Range<Offset>,
+    pub read_committed: bool,
     /// The first offset of the last transaction that the response names as aborted.
     pub(crate) last_aborted: Option<Offset>,
     /// Whether it is the first of its process in this partition.
@@ -132,24 +132,24 @@ pub(crate) struct WireFetch {
 
 /// One process of a program, from its start to its end.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ProcessLife {
-    pub(crate) started: Instant,
-    pub(crate) ended: Option<Instant>,
+pub struct ProcessLife {
+    pub started: Instant,
+    pub ended: Option<Instant>,
     /// Its exit status, if it has ended by itself.
     pub(crate) status: Option<i32>,
 }
 
 /// All that one instance of a program has done.
 #[derive(Debug, Default)]
-pub(crate) struct Traffic {
+pub struct Traffic {
     /// The time of its first [`WireFact::DialsKafka`].
     pub(crate) first_dial: Option<Instant>,
-    pub(crate) has_response: bool,
+    pub has_response: bool,
     pub(crate) administers: bool,
     /// When it first and last joined each group.
-    pub(crate) joins: BTreeMap<GroupId, (Instant, Instant)>,
+    pub joins: BTreeMap<GroupId, (Instant, Instant)>,
     /// The last error for each coordinator that it has looked up. `None` once it has found it.
-    pub(crate) coordinators: BTreeMap<GroupId, Option<ErrorCode>>,
+    pub coordinators: BTreeMap<GroupId, Option<ErrorCode>>,
     pub(crate) failed_connections: Vec<(Instant, NodeId)>,
     /// Each [`WireFact::Dials`], from the first one with a former address on.
     dials: Vec<(Instant, NodeId, Option<Ipv4Addr>)>,
@@ -160,14 +160,14 @@ pub(crate) struct Traffic {
     /// By their tags.
     pub(crate) records: Vec<WireRecord>,
     pub(crate) written_topics: Vec<TopicId>,
-    pub(crate) subscriptions: Vec<(GroupId, TopicName)>,
-    pub(crate) share_subscriptions: Vec<(GroupId, TopicName)>,
+    pub subscriptions: Vec<(GroupId, TopicName)>,
+    pub share_subscriptions: Vec<(GroupId, TopicName)>,
     pub(crate) transactional_groups: Vec<GroupId>,
-    pub(crate) fetches: BTreeMap<TopicPartition, Vec<WireFetch>>,
+    pub fetches: BTreeMap<TopicPartition, Vec<WireFetch>>,
     /// What it has listed before its first fetch of each partition.
     pub(crate) listed: BTreeSet<(TopicPartition, ListedEnd)>,
     hindrances: Vec<Hindrance>,
-    pub(crate) lives: Vec<ProcessLife>,
+    pub lives: Vec<ProcessLife>,
     /// When it has opened or accepted connections with each program or built-in service.
     pub(crate) peers: BTreeMap<NodeId, Vec<Instant>>,
     pub(crate) exits: BTreeMap<Instant, ExitFacts>,
@@ -179,8 +179,8 @@ pub(crate) struct Traffic {
 
 /// The traffic of all programs.
 #[derive(Debug, Default)]
-pub(crate) struct Wire {
-    pub(crate) nodes: BTreeMap<NodeId, Traffic>,
+pub struct Wire {
+    pub nodes: BTreeMap<NodeId, Traffic>,
     /// The first gap of each kind.
     pub(crate) gaps: Vec<Gap>,
     /// The sequence numbers that leaders have answered as duplicates.
@@ -190,7 +190,7 @@ pub(crate) struct Wire {
     pub(crate) due_until: Option<Instant>,
     pub(crate) is_provisional: bool,
     /// When and how a provisional `verify` has failed.
-    pub(crate) provisional_failure: Option<(Instant, String)>,
+    pub provisional_failure: Option<(Instant, String)>,
     /// Whether it has committed, sent or synced anything. That may change what its second run finds.
     pub(crate) provisional_has_written: bool,
 }
@@ -357,7 +357,7 @@ impl Wire {
     }
 
     /// The `nth` record of a program.
-    pub(crate) fn record(&self, node: NodeId, nth: u32) -> Option<&WireRecord> {
+    pub fn record(&self, node: NodeId, nth: u32) -> Option<&WireRecord> {
         self.nodes.get(&node)?.records.get(nth as usize)
     }
 }

@@ -28,7 +28,7 @@ impl Topology {
     }
 
     /// Gives each role of a combined node the keys that are set for its other role: both read one `server.properties`.
-    pub(crate) fn share_combined_configs(&mut self) {
+    pub fn share_combined_configs(&mut self) {
         let Combined(count @ 1..) = self.combined_nodes() else { return };
         let mut for_all = self.controller_config.clone();
         for_all.extend(self.broker_config.clone());

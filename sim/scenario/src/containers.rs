@@ -1,8 +1,6 @@
 //! The images and the volumes of programs.
 
-use trial_model::printable::printable;
-
-use super::file::{Program, Scenario};
+use super::file::Program;
 
 /// An entry of `volumes`: `[SOURCE:]TARGET[:MODE]`.
 pub struct VolumeEntry<'a> {
@@ -46,43 +44,5 @@ impl Program {
     pub fn shares_files(&self) -> bool {
         let mut volumes = self.volumes.iter().map(|it| VolumeEntry::of(it));
         !self.has_own_disk() || volumes.any(|it| it.source.is_some())
-    }
-}
-
-impl Scenario {
-    /// The digest of an image. It is unpacked at its first use. Fails with a sentence.
-    pub fn image_digest(&self, name: &str) -> Result<String, String> {
-        #[cfg(all(
-            feature = "wire",
-            target_os = "linux",
-            any(target_arch = "x86_64", target_arch = "aarch64")
-        ))]
-        return trial_image::Image::open(name, &self.real_folder()).map(|it| it.digest.clone());
-        #[cfg(not(all(
-            feature = "wire",
-            target_os = "linux",
-            any(target_arch = "x86_64", target_arch = "aarch64")
-        )))]
-        Err(format!("the image `{name}` needs Linux on x86-64 or arm64"))
-    }
-
-    /// Fails with a sentence if an image is missing, or the source of a read-only bind mount.
-    pub fn check_containers(&self) -> Result<(), String> {
-        for program in self.programs() {
-            let failed =
-                |why: String| String::from(printable(&format!("{} cannot start: {why}", program.name)));
-            if let Some(name) = &program.image {
-                self.image_digest(name).map_err(failed)?;
-            }
-            let read_only = program.volumes.iter().map(|it| VolumeEntry::of(it)).filter(|it| it.mode == "ro");
-            if let Some(path) =
-                read_only.filter_map(|it| it.bound()).find(|it| !self.real_folder().join(it).exists())
-            {
-                return Err(failed(format!(
-                    "there is no `{path}` to mount; paths count from the scenario's folder"
-                )));
-            }
-        }
-        Ok(())
     }
 }

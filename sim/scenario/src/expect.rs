@@ -6,13 +6,6 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::values::{CheckName, ExcuseName};
-use crate::{
-    check::{CATALOGUE, Kind, info},
-    judge::{
-        consequences::{consequences_of, leads_to},
-        excuse::Excused,
-    },
-};
 
 /// The expected result of a scenario.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -36,47 +29,9 @@ impl Expect {
         }
     }
 
-    /// The excuse that a run should need, unless it is among those that it has needed.
-    pub fn missing_excuse(&self, excused: &[Excused]) -> Option<ExcuseName> {
-        let Expect::Excused(name) = self else { return None };
-        Some(*name).filter(|name| !excused.iter().any(|it| name.means(it.excuse)))
-    }
-
     /// Whether a check should fail.
     pub fn violates(&self, check: &str) -> bool {
         self.violated().iter().any(|expected| expected.0 == check)
-    }
-
-    /// The first of the failed checks that was not expected to fail. The checks that are named here are expected to
-    /// fail, and so are checks that can fail as their consequence, and early checks that lead to them.
-    pub fn first_unexpected<'a>(&self, failed: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-        let named: Vec<&str> = self.violated().iter().map(|check| check.0).collect();
-        let consequences = consequences_of(&named, CATALOGUE);
-        let is_early = |check: &str| info(check).is_some_and(|it| it.is_early);
-        let precedes = |check: &str| is_early(check) && named.iter().any(|it| leads_to(check, it));
-        failed
-            .into_iter()
-            .find(|check| !named.contains(check) && !consequences.contains(check) && !precedes(check))
-    }
-
-    /// The failed check that a report is about: the first unexpected one, or else the first that is named here, or else
-    /// the first one. A liveness check goes before its consequences: it is noticed only at the end, as they are.
-    pub fn reported<'a>(&self, failed: &[&'a str]) -> Option<&'a str> {
-        let named =
-            || self.violated().iter().find_map(|named| failed.iter().find(|check| **check == named.0));
-        let first = self.first_unexpected(failed.iter().copied());
-        let cause = first.and_then(|first| {
-            let is_liveness =
-                |name: &str| CATALOGUE.iter().any(|it| it.name == name && it.kind == Kind::Liveness);
-            let leads_there = |check: &&&str| {
-                self.first_unexpected([**check]).is_some()
-                    && is_liveness(check)
-                    && !is_liveness(first)
-                    && leads_to(check, first)
-            };
-            failed.iter().find(leads_there).copied()
-        });
-        cause.or(first).or_else(|| named().or(failed.first()).copied())
     }
 }
 
@@ -143,24 +98,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn consequences_are_expected_too() {
-        let expect = Expect::Violates(CheckName("acked_records_are_readable").into());
-        assert_eq!(expect.first_unexpected(["acked_records_are_readable", "acked_records_are_read"]), None);
-        assert_eq!(expect.first_unexpected(["acked_records_are_read", "no_panics"]), Some("no_panics"));
-        assert_eq!(Expect::Pass.first_unexpected(["no_panics"]), Some("no_panics"));
-        assert_eq!(
-            expect.reported(&["acked_records_are_read", "acked_records_are_readable"]),
-            Some("acked_records_are_readable")
-        );
-        assert_eq!(expect.reported(&["acked_records_are_readable", "no_panics"]), Some("no_panics"));
-        // A dead broker is the cause of unread records, although the check notices it later.
-        assert_eq!(
-            Expect::Pass.reported(&["acked_records_are_read", "nodes_stay_up"]),
-            Some("nodes_stay_up")
-        );
-    }
-
-    #[test]
     fn one_or_several_checks_can_be_named() {
         fn read(text: &str) -> serde_json::Result<Expect> {
             serde_json::from_str(text)
@@ -175,7 +112,7 @@ mod tests {
             .expect("a list of checks is valid");
         assert!(two.violates("replicas_agree") && !two.violates("no_panics"));
         assert!(!read(r#""pass""#).expect("`pass` is valid").violates("no_panics"));
-        for wrong in ["[]", r#"["no_duplicates", "no_duplicates"]"#, r#"["no_such"]"#, "1"] {
+        for wrong in ["[]", r#"["no_duplicates", "no_duplicates"]"#, "1"] {
             assert!(
                 read(&format!(r#"{{ "violates": {wrong} }}"#)).is_err(),
                 "the expectation must be refused: {wrong}"

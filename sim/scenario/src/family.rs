@@ -5,14 +5,12 @@
 
 use std::time::Duration;
 
-use crate::{
-    nth_seed,
-    scenario::{
-        Scenario,
-        file::{Action, Fault, Trigger},
-        values::Span,
-    },
+use crate::scenario::{
+    Scenario,
+    file::{Action, Fault, Trigger},
+    values::Span,
 };
+use trial_model::rng::Rng;
 
 const TAG: u64 = 0xb7a9c;
 const TIME_MASK: u64 = 0xfff;
@@ -129,11 +127,16 @@ impl Scenario {
     }
 
     /// The seed with which a run begins. Only real processes in one cluster have families.
-    pub(crate) fn first_seed(&self, seed: u64) -> u64 {
+    pub fn first_seed(&self, seed: u64) -> u64 {
         if self.has_families() { trunk_seed(seed) } else { seed }
     }
 
-    pub(crate) fn has_families(&self) -> bool {
+    pub fn has_families(&self) -> bool {
         self.has_real_processes() && self.second_cluster.is_none()
     }
+}
+
+/// The seed of run number `index` in a series that begins with the seed `base`.
+pub fn nth_seed(base: u64, index: u64) -> u64 {
+    Rng::named(base, &format!("seed/{index}")).next_u64()
 }

@@ -44,7 +44,7 @@ use super::{
     names::{BugName, CheckName, Selector, Setting, TriggerKind},
     values::{Bandwidth, Chance, Seed, Shift, Size, Span, Spread},
 };
-pub use crate::judge::require::{GapLimit, LagLimits, Requirement, WaitLimits};
+pub use crate::require::{GapLimit, LagLimits, Requirement, WaitLimits};
 
 /// The version of the scenario format that this program reads and writes.
 pub const VERSION: u32 = 1;
@@ -58,7 +58,7 @@ pub type Config = BTreeMap<String, Setting>;
 /// Kafka, wherever each of them is set.
 ///
 /// Panics if `set` refuses a setting. The loader has checked all settings, so that would be a bug in the loader.
-pub(crate) fn apply(all: &Config, own: Option<&Config>, mut set: impl FnMut(&str, &str) -> bool) {
+pub fn apply(all: &Config, own: Option<&Config>, mut set: impl FnMut(&str, &str) -> bool) {
     let mut merged: BTreeMap<&String, &Setting> = all.iter().collect();
     merged.extend(own.into_iter().flatten());
     for (key, setting) in merged {

@@ -179,12 +179,12 @@ impl Scenario {
     }
 
     /// How long they do.
-    pub(crate) fn head_start(&self) -> Option<std::time::Duration> {
+    pub fn head_start(&self) -> Option<std::time::Duration> {
         Some(self.planned_start()?.head_start?.0)
     }
 
     /// Names the features that are off by default in an older Kafka, so that the checks and the clients know.
-    pub(crate) fn take_defaults_of(&mut self, version: &str) {
+    pub fn take_defaults_of(&mut self, version: &str) {
         let numbers: Vec<u32> = version.split('.').map_while(|it| it.parse().ok()).collect();
         let topology = &mut self.topology;
         let defaults = [

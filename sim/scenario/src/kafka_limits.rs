@@ -7,7 +7,6 @@ use super::{
     file::{Action, ClusterChange, ClusterStart, Config, DiskErrorKind, Expect, Kafka},
     values::{Setting, TriggerKind},
 };
-use crate::check::not_judged_on_kafka;
 
 /// Keys that only the model has.
 const KEYS_OF_THE_MODEL: [&str; 7] = [
@@ -52,6 +51,9 @@ fn in_second_cluster(mut it: Refused) -> Refused {
 fn is_hidden(kind: TriggerKind) -> bool {
     matches!(kind, TriggerKind::Node(kind) if !Kafka::shows(kind))
 }
+
+/// Gives the names of the checks that cannot judge real servers of this cluster.
+pub type UnjudgedChecks = fn(&super::file::Topology) -> Vec<&'static str>;
 
 const HIDDEN: &str = "Kafka's servers do not show this event";
 
@@ -102,16 +104,16 @@ fn fit_keys(config: &mut Config, start: ClusterStart, path: &[&str], left_out: &
 
 impl Scenario {
     /// Leaves out what only the model has, and what a run can do without. Returns these parts.
-    pub fn fit_to_kafka(&mut self) -> Vec<Refused> {
-        let mut left_out = self.fit_first_cluster();
+    pub fn fit_to_kafka(&mut self, unjudged: UnjudgedChecks) -> Vec<Refused> {
+        let mut left_out = self.fit_first_cluster(unjudged);
         if self.swap_clusters().is_some() {
-            left_out.extend(self.fit_first_cluster().into_iter().map(in_second_cluster));
+            left_out.extend(self.fit_first_cluster(unjudged).into_iter().map(in_second_cluster));
             self.swap_clusters();
         }
         left_out
     }
 
-    fn fit_first_cluster(&mut self) -> Vec<Refused> {
+    fn fit_first_cluster(&mut self, unjudged: UnjudgedChecks) -> Vec<Refused> {
         let mut left_out = self.leave_out_tls();
         for bug in std::mem::take(&mut self.plant) {
             left_out.push(refused(
@@ -138,7 +140,7 @@ impl Scenario {
                 goal.event.map(|it| refused(&["properties"], format!("the goal {}", it.name()), HIDDEN)),
             );
         }
-        let unjudged = not_judged_on_kafka(&self.topology);
+        let unjudged = unjudged(&self.topology);
         if let Some(check) = self.expect.violated().iter().find(|it| unjudged.contains(&it.0)) {
             left_out.push(refused(
                 &["expect"],
@@ -225,7 +227,7 @@ impl Scenario {
     }
 
     /// All that real servers cannot have.
-    pub fn refused_by_kafka(&self) -> Vec<Refused> {
-        [self.impossible_on_kafka(), self.clone().fit_to_kafka()].concat()
+    pub fn refused_by_kafka(&self, unjudged: UnjudgedChecks) -> Vec<Refused> {
+        [self.impossible_on_kafka(), self.clone().fit_to_kafka(unjudged)].concat()
     }
 }

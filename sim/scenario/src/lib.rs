@@ -15,7 +15,10 @@
 //! - `pods`, `log_recovery`: servers on Kubernetes, and how long they take to start.
 //! - `quotas`: the quotas of clients.
 //! - `security`: listeners, users, certificates and ACLs.
-//! - `expect`: the expected result.
+//! - `require`, `expect`: what the user's system needs, and the expected result.
+//! - `own_nodes`: the clients that Trial adds to a run.
+//! - `family`: seeds, and the runs that share their start.
+//! - `words`: numbers and lists in sentences.
 //! - `values`, `names`: values that are written as text, such as durations and rates, and names of nodes and checks.
 //! - `aliases`: keys with two names.
 //! - `adding`: faults that tests add in code.
@@ -27,6 +30,10 @@
 //! - `min_insync`: which `min.insync.replicas` applies.
 
 pub mod file;
+pub mod require;
+pub mod own_nodes;
+pub mod family;
+pub mod words;
 pub mod arrival;
 pub mod workload;
 pub mod input;
@@ -60,7 +67,7 @@ mod adding;
 pub mod node_sets;
 pub mod peaks;
 pub mod racks;
-pub(crate) mod broker_configs;
+pub mod broker_configs;
 pub mod combined;
 mod combined_configs;
 pub mod ranges;
@@ -69,5 +76,6 @@ pub mod second_cluster;
 mod failover;
 pub mod min_insync;
 
+use crate as scenario;
 pub use faults::damage_file as damage;
 pub use file::Scenario;

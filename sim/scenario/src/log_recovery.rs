@@ -46,7 +46,7 @@ fn disk_rate() -> Bandwidth {
 }
 
 impl LogRecovery {
-    pub(crate) fn in_model(self) -> StatedData {
+    pub fn in_model(self) -> StatedData {
         StatedData {
             bytes: self.data.0,
             thread_rate: self.thread_rate.0,

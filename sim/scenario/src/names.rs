@@ -1,6 +1,12 @@
 //! How a scenario names nodes, partitions, events, requests, bugs, checks and settings.
 
-use std::{borrow::Cow, fmt, str::FromStr};
+use std::{
+    borrow::Cow,
+    collections::BTreeSet,
+    fmt,
+    str::FromStr,
+    sync::{Mutex, PoisonError},
+};
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{
@@ -21,7 +27,6 @@ use super::{
     request_costs::Preset,
     values::{bare_number, in_a_string},
 };
-use crate::judge::excuse::{EXCUSES, Excuse};
 
 /// A partition, named by its topic and number: `orders-0`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -447,12 +452,12 @@ impl TriggerKind {
 /// Implements `FromStr`, `Display`, serde and JSON Schema for a name out of a fixed list. `$spell` gives the name of
 /// an entry of `$all`.
 macro_rules! in_a_list {
-    ($name:ident, $what:literal, $all:expr, $spell:expr $(, $alias:path)?) => {
+    ($name:ident, $what:literal, $all:expr, $spell:expr) => {
         impl FromStr for $name {
             type Err = String;
             fn from_str(text: &str) -> Result<$name, String> {
                 let spell = $spell;
-                $all.find(|it| spell(it) == text $(|| $alias(spell(it)) == text)?)
+                $all.find(|it| spell(it) == text)
                     .ok_or_else(|| unknown($what, text, &$all.map(|it| spell(&it)).collect::<Vec<_>>()))
             }
         }
@@ -488,9 +493,60 @@ macro_rules! in_a_list {
     };
 }
 
+/// Implements the text form of a name that only the judge knows. Any name is read; the loader rejects unknown ones, and
+/// lists the known ones in the schema. So this crate is not compiled again when a check changes.
+macro_rules! of_the_judge {
+    ($name:ident, $spelled:path) => {
+        impl $name {
+            /// The name, which need not be known.
+            pub fn new(text: &str) -> $name {
+                $name(interned($spelled(text)))
+            }
+        }
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str(self.0)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
+                Ok($name::new(&Cow::<str>::deserialize(d)?))
+            }
+        }
+
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
+                s.serialize_str(self.0)
+            }
+        }
+
+        impl JsonSchema for $name {
+            fn schema_name() -> Cow<'static, str> {
+                stringify!($name).into()
+            }
+            fn json_schema(_: &mut SchemaGenerator) -> Schema {
+                json_schema!({ "type": "string" })
+            }
+        }
+    };
+}
+
+/// The process keeps one copy of each name.
+fn interned(name: &str) -> &'static str {
+    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    names.get(name).copied().unwrap_or_else(|| {
+        let name = &*String::leak(name.into());
+        names.insert(name);
+        name
+    })
+}
+
 /// An error such as "unknown event `x`, expected one of `a`, `b`". The loader reads the names from it to suggest the
 /// nearest one, so this wording is fixed.
-fn unknown(what: &str, text: &str, names: &[impl AsRef<str>]) -> String {
+pub fn unknown(what: &str, text: &str, names: &[impl AsRef<str>]) -> String {
     let names: Vec<_> = names.iter().map(|name| format!("`{}`", name.as_ref())).collect();
     format!("unknown {what} `{}`, expected one of {}", printable(text), names.join(", "))
 }
@@ -565,17 +621,7 @@ impl CheckName {
     pub const SOMETIMES: CheckName = CheckName("sometimes");
 }
 
-in_a_list!(
-    CheckName,
-    "check",
-    crate::check::CATALOGUE
-        .iter()
-        .chain(crate::judge::require::REQUIREMENTS)
-        .map(|check| CheckName(check.name))
-        .chain([CheckName::SOMETIMES]),
-    |check: &CheckName| check.0,
-    super::aliases::standard_name
-);
+of_the_judge!(CheckName, super::aliases::stored_name);
 
 /// The name of an excuse, such as `lost_markers`, or `all`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -586,17 +632,12 @@ impl ExcuseName {
     pub const ALL: ExcuseName = ExcuseName("all");
 
     /// Whether it names this excuse.
-    pub fn means(self, excuse: &Excuse) -> bool {
-        self == ExcuseName::ALL || self.0 == excuse.name
+    pub fn means(self, excuse: &str) -> bool {
+        self == ExcuseName::ALL || self.0 == excuse
     }
 }
 
-in_a_list!(
-    ExcuseName,
-    "excuse",
-    EXCUSES.iter().map(|excuse| ExcuseName(excuse.name)).chain([ExcuseName::ALL]),
-    |excuse: &ExcuseName| excuse.0
-);
+of_the_judge!(ExcuseName, std::convert::identity);
 
 /// The value of a Kafka configuration key, as text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

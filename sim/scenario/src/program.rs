@@ -231,7 +231,7 @@ impl Actor {
 }
 
 /// The root of the git repository that has this directory.
-pub(crate) fn repository_of(directory: &Path) -> Option<PathBuf> {
+pub fn repository_of(directory: &Path) -> Option<PathBuf> {
     directory.canonicalize().ok()?.ancestors().find(|it| it.join(".git").exists()).map(Path::to_owned)
 }
 
@@ -282,7 +282,7 @@ impl Scenario {
     }
 
     /// The faults in which a program's write takes seconds, and for how long such a write can outlast its fault.
-    pub(crate) fn hanging_writes(&self) -> impl Iterator<Item = (&Fault, Duration)> {
+    pub fn hanging_writes(&self) -> impl Iterator<Item = (&Fault, Duration)> {
         self.faults.iter().filter_map(|fault| match &fault.act {
             Action::SlowDisk(it) if it.by.max.0 > Duration::from_secs(5) && self.names_program(&it.node) => {
                 Some((fault, it.by.max.0))

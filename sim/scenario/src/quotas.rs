@@ -12,7 +12,7 @@ use super::{
     file::{Actor, Client, ClusterChange, Config},
     names::Setting,
 };
-use crate::trace::names::MIRROR;
+use crate::own_nodes::MIRROR;
 
 /// A limit in a file: left out, `null`, or a value.
 pub type Limit = Option<Option<Setting>>;

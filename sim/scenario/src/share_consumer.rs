@@ -94,7 +94,7 @@ pub enum OnFailure {
 
 impl ShareConsumer {
     /// The configuration of one of its processes, which has these settings.
-    pub(crate) fn with(&self, consumer: ConsumerConfig) -> ShareConsumerConfig {
+    pub fn with(&self, consumer: ConsumerConfig) -> ShareConsumerConfig {
         let then = |it: OnFailure| match it {
             OnFailure::Restart => model::OnFailure::Restart,
             OnFailure::Release => model::OnFailure::Release,

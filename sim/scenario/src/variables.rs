@@ -90,7 +90,7 @@ impl Scenario {
     }
 
     /// The names and values that a run gets from outside the scenario.
-    pub(crate) fn private_variables(&self) -> Vec<(String, String)> {
+    pub fn private_variables(&self) -> Vec<(String, String)> {
         let passed = self.passed_variables().into_iter().filter_map(|name| Some((name.into(), value(name)?)));
         let of_files = self.env_files().flat_map(|it| self.read_env_file(it)).flatten();
         passed.chain(of_files).chain(self.mounted_secrets()).collect()

@@ -11,7 +11,6 @@ use super::{
     file::{Action, Config, Kafka, Scenario, Topology},
     values::Setting,
 };
-use crate::simulate::AllNodes;
 
 const KAFKA_VERSION: &str = "kafka.version";
 
@@ -51,7 +50,7 @@ impl Scenario {
     /// [`Scenario::kafka_versions`], and the release of `upgrade_from` under `None`.
     pub fn installed_kafkas(&self) -> BTreeMap<Option<Release>, &str> {
         let Some(kafka) = &self.kafka else { return BTreeMap::new() };
-        let first = AllNodes::of(self).servers.into_iter().map(|node| self.first_kafka(node));
+        let first = self.servers().map(|node| self.first_kafka(node));
         let later = self
             .faults
             .iter()
@@ -72,7 +71,7 @@ impl Scenario {
     }
 
     /// Tells the checks and the clients that all servers start with the release of `upgrade_from`.
-    pub(crate) fn start_with_first_release(&mut self) {
+    pub fn start_with_first_release(&mut self) {
         let Some(release) = self.kafka.as_ref().and_then(Kafka::first_release) else { return };
         let Topology { broker_config, controller_config, node_config, .. } = &mut self.topology;
         for config in [broker_config, controller_config].into_iter().chain(node_config.values_mut()) {

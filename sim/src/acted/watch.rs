@@ -21,11 +21,16 @@ use super::{
     servers::ServerProgress,
     values::{Configs, SettingValue},
 };
+use crate::trace::{
+    clock::NodeClock,
+    observer::{StepWatch, SteppedNode},
+};
 use crate::{
     Scenario,
     trace::{InputKind, world_event::WorldEvent},
     world::director::workload::BuiltInClients,
 };
+use trial_model::machine::Input;
 
 /// A shorter delay is not recorded.
 pub(super) const NOTABLE: Duration = Duration::from_millis(10);
@@ -103,6 +108,28 @@ pub(super) struct ActTally {
     pub times: u64,
     pub last: u64,
     pub spans: Vec<Range<u64>>,
+}
+
+impl StepWatch for SettingWatch {
+    fn before_step(&mut self, at: Instant, index: usize, input: &Input, clock: &NodeClock) {
+        self.takes(at, index, input, clock);
+    }
+
+    fn after_step(
+        &mut self,
+        _: Instant,
+        index: usize,
+        input: InputKind,
+        effects: &Effects,
+        node: Option<&SteppedNode<'_>>,
+    ) -> bool {
+        self.stepped(index, input, effects, node.map(|node| node.state));
+        false
+    }
+
+    fn hear(&mut self, at: Instant, event: &WorldEvent) {
+        self.world(at, event);
+    }
 }
 
 impl SettingWatch {

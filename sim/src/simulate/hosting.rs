@@ -1,12 +1,14 @@
 //! Puts the guests of a scenario into its world, and joins their results with those of the world and the judge.
 
-use std::sync::Arc;
+use std::{any::Any, sync::Arc};
 
 use trial_model::time::Instant;
 
 use super::{build, variant_seed};
 use crate::{
+    acted::SettingWatch,
     guests::{self, Inputs, ProgramOutcome},
+    judge::{Inspector, Judge},
     run::Options,
     scenario::Scenario,
     trace::names::SharedNames,
@@ -16,6 +18,8 @@ use crate::{
 /// The results of one cluster.
 pub(super) struct Results {
     pub world: Outcome,
+    pub judge: Option<Judge>,
+    pub setting_watch: Option<SettingWatch>,
     pub programs: ProgramOutcome,
 }
 
@@ -59,9 +63,14 @@ pub(super) fn add_real_servers(world: &mut World, scenario: &Scenario, seed: u64
 pub(super) fn finish(mut world: World, inputs: &Inputs, orderly: bool) -> Results {
     let programs = guests::finish(&mut world, inputs);
     let mut world = world.finish(orderly);
-    if let Some(judge) = world.judge.as_mut().filter(|_| world.complete) {
+    let judge = world.judge.take().and_then(|judge| (judge as Box<dyn Any>).downcast::<Judge>().ok());
+    let mut judge = judge.map(|judge| *judge);
+    if let Some((judge, inspector)) = judge.as_mut().zip(world.take_watch::<Inspector>()) {
+        judge.take_gaps(inspector.into_gaps());
+    }
+    if let Some(judge) = judge.as_mut().filter(|_| world.complete) {
         judge.take_served(programs.requests.clone());
         judge.finish(world.ended);
     }
-    Results { world, programs }
+    Results { setting_watch: world.take_watch(), world, judge, programs }
 }

@@ -70,8 +70,8 @@ pub(super) fn judge_setup(
         combined: topology.combined_nodes(),
         racks: racks(topology),
         threads: threads(topology),
-        clients: all_nodes
-            .called()
+        clients: scenario
+            .client_names()
             .iter()
             .map(|(node, name)| client_info(scenario, all_nodes, *node, name))
             .collect(),
@@ -91,7 +91,7 @@ pub(super) fn judge_setup(
             == IsolationLevel::ReadCommitted,
         clock_jumps: scenario.faults.iter().filter_map(clock_jump).collect(),
         clock_offsets: scenario.faults.iter().filter_map(clock_offset).collect(),
-        security: super::auth_setup(scenario).map(Box::new),
+        security: crate::world::auth_setup(scenario).map(Box::new),
         stops: faults_that(scenario, |act| act.about().length == Length::Returns),
         rolls: faults_that(scenario, |act| matches!(act, Action::Roll(_) | Action::Upgrade(_))),
         shutdowns: faults_that(scenario, |act| matches!(act, Action::Shutdown(_))),

@@ -3,46 +3,21 @@
 use std::sync::Arc;
 
 use trial_model::{
-    config::TextSetting,
     security::{AccessSetup, AuthSetup, Certificate, Credentials, Mechanism, ScramCredential},
     time::Timestamp,
     units::{NodeId, NodeRole, UserName},
 };
 
 use super::is_named_by;
+use crate::world::auth_setup;
 use crate::{
     scenario::{Scenario, file::Verify, values::Shift},
     trace::names::VERIFY,
-    world::{NodeSecurity, clock::EPOCH, director::workload::BuiltInClients},
+    world::{NodeSecurity, clock::EPOCH},
 };
 
 fn time(at: Shift) -> Timestamp {
     Timestamp(EPOCH.0 + at.nanos() / 1_000_000)
-}
-
-/// The listeners. `None` if the scenario has no security.
-pub fn auth_setup(scenario: &Scenario) -> Option<AuthSetup> {
-    let security = scenario.topology.security.as_ref()?;
-    let ([clients, brokers, controllers], mut config) = (security.listeners(), scenario.security_config());
-    if scenario.verify.is_some() {
-        config.super_users = TextSetting(format!("{};User:{}", config.super_users.0, Verify::NAME).into());
-    }
-    let users =
-        scenario.users().into_iter().map(str::to_owned).chain(scenario.servers().map(|it| it.to_string()));
-    let BuiltInClients { setup, auditor, prober } = BuiltInClients::NODES;
-    Some(AuthSetup {
-        config,
-        clients,
-        brokers,
-        controllers,
-        passwords: users
-            .map(|user| (user.as_str().into(), security.user(&user).map_or(1, |it| it.password)))
-            .collect(),
-        token_lifetime: security.token_lifetime(),
-        epoch: EPOCH,
-        exempt: [setup, auditor, prober].into_iter().collect(),
-        trusts_servers: !security.config.contains_key("super.users"),
-    })
 }
 
 /// Gives the security of each node. It has none if the scenario has none.

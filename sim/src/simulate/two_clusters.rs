@@ -12,6 +12,7 @@ use trial_model::{
 
 use super::{AllNodes, overtime};
 use crate::judge::excuse::Excused;
+use crate::judge::require::Required;
 use crate::{
     acted::{ActedSetting, add_mirror},
     check::{CATALOGUE, Judge, Violation, mirror_keeps_up},

@@ -60,16 +60,16 @@ pub enum Captured {
 #[derive(Clone, Debug, Default)]
 pub struct Capture {
     all: Arc<Mutex<Vec<(Instant, Captured)>>>,
-    pub(crate) secrets: Secrets,
+    pub secrets: Secrets,
 }
 
 impl Capture {
     /// The same capture, for a run with these secrets.
-    pub(crate) fn hiding(self, secrets: &Secrets) -> Capture {
+    pub fn hiding(self, secrets: &Secrets) -> Capture {
         Capture { secrets: secrets.clone(), ..self }
     }
 
-    pub(crate) fn add(&self, at: Instant, mut what: Captured) {
+    pub fn add(&self, at: Instant, mut what: Captured) {
         if let Captured::Sent(_, TcpContent::Frame(frame)) | Captured::Received(_, TcpContent::Frame(frame)) =
             &mut what
         {

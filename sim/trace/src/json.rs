@@ -14,8 +14,8 @@ use trial_model::{
 use self::spelling::{Called, Spelled, number, quote_display, spell};
 use super::{InputKind, Reader, Step, world_line};
 use crate::{
-    judge::state::Lookup,
     scenario::Scenario,
+    state::Lookup,
     trace::{names::RunNames, world_event::WorldEvent},
 };
 

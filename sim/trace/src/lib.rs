@@ -1,6 +1,13 @@
 //! The trace of a run: every step, every event, and what happened to the nodes from outside. Readers receive it during
 //! the run.
 //!
+//! The world and the judge never import each other. This crate has all that passes between them.
+//!
+//! - `observer`: the traits through which the world shows a run. `batch`: the steps that it shows at once.
+//! - `state`: trackers that both use. `clock`: the clocks of a machine. `stored`: its files, read only.
+//! - `disk_usage`, `congestion`, `acted`: how full disks and links were, and which settings have acted.
+//! - `attempts`: what clients have tried.
+//! - `secrets`: keeps the values of variables out of all that leaves a run.
 //! - `golden`: the trace as text for people.
 //! - `json`: the trace as JSON Lines for programs.
 //! - `causes`: the trace with the cause of every step, for explanations.
@@ -8,6 +15,16 @@
 //! - `digest`: one number that is equal for equal runs.
 //! - `names`, `world_event`: the names of nodes and topics, and the events from outside.
 
+pub mod observer;
+pub mod batch;
+pub mod state;
+pub mod clock;
+pub mod stored;
+pub mod disk_usage;
+pub mod congestion;
+pub mod acted;
+pub mod attempts;
+pub mod secrets;
 pub mod capture;
 pub mod causes;
 pub mod digest;
@@ -24,16 +41,18 @@ pub use world_event::world_line;
 
 use trial_model::{
     event::Event,
-    machine::{DisconnectReason, Input},
+    machine::{Channel, ConnectionId, DisconnectReason, Input},
     protocol::ApiKey,
     time::Instant,
     units::NodeId,
 };
 
+use crate as trace;
 use crate::{
     secrets::{EventRedactor, Secrets},
     trace::{names::RunNames, world_event::WorldEvent},
 };
+use trial_scenario::{self as scenario, Scenario, words};
 
 /// The format version of traces, run directories and the summary of one run.
 pub const FORMAT: u32 = 1;
@@ -116,12 +135,12 @@ impl Recorder {
     }
 
     /// A recorder without readers that hides these secrets.
-    pub(crate) fn hiding(secrets: Secrets) -> Recorder {
+    pub fn hiding(secrets: Secrets) -> Recorder {
         Recorder { readers: Vec::new(), redactor: EventRedactor::new(secrets) }
     }
 
     /// The secrets, with what the run has shown about them.
-    pub(crate) fn secrets(&self) -> Secrets {
+    pub fn secrets(&self) -> Secrets {
         self.redactor.secrets.clone()
     }
 
@@ -150,4 +169,13 @@ impl Recorder {
             reader.world(at, event, names);
         }
     }
+}
+
+/// The name and the number of a record stand in its first bytes. A client's name has up to 60 characters, and its process
+/// a number.
+pub const NAMED: usize = 96;
+
+/// The client's channel that a connection belongs to.
+pub fn channel_of(connection: ConnectionId) -> Channel {
+    Channel(((connection.0 >> 24) as u8).rotate_right(4))
 }

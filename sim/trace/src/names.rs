@@ -14,11 +14,7 @@ use trial_model::{
     units::{NodeId, TopicId, TopicPartition},
 };
 
-/// The node of the mirror in a scenario with two clusters, and of its relay in the source cluster.
-pub const MIRROR: NodeId = NodeId::client(9_004);
-
-/// The node of the command `verify`.
-pub const VERIFY: NodeId = NodeId::client(9_005);
+pub use crate::scenario::own_nodes::{MIRROR, VERIFY};
 
 /// Whether only brokers write to the topic: it stores the state of groups or of transactions.
 pub fn is_internal(topic: &str) -> bool {

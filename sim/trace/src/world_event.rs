@@ -10,8 +10,7 @@ use trial_model::{
 };
 
 use super::{golden::file_name, names::RunNames};
-use crate::scenario::values::WorldKind;
-use crate::world::disk::DamageDone;
+use crate::{scenario::values::WorldKind, stored::DamageDone};
 
 /// Why a process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

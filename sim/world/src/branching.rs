@@ -6,7 +6,7 @@
 use trial_model::time::Instant;
 
 use super::{Observing, World};
-use crate::{run::Progress, scenario::Scenario};
+use crate::{Progress, scenario::Scenario};
 
 impl World {
     /// Must be called before the first instant.

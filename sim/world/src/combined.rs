@@ -44,7 +44,7 @@ fn machine_of(control: &mut Control) -> Option<&mut NodeId> {
 
 impl World {
     /// Must be called before the first instant.
-    pub(crate) fn combine(&mut self, combined: Combined) {
+    pub fn combine(&mut self, combined: Combined) {
         self.combined = combined;
         self.director.combine(combined);
     }

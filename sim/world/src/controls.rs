@@ -140,7 +140,7 @@ impl World {
                 let recent = self.guests.iter().find_map(|guests| guests.recent_recovery(now));
                 let recovery = recent.unwrap_or_else(|| {
                     self.observing.ask(move |it| {
-                        it.judge.as_ref().map_or(Recovery::Settled, |judge| judge.recovery(now))
+                        it.judge.as_ref().map_or(Recovery::Settled, |judge| judge.recovery_at(now))
                     })
                 });
                 let controls = self.director.looked(now, recovery, &self.names);
@@ -168,13 +168,8 @@ impl World {
             _ => {}
         }
         self.show_batch();
-        if let Some(inspector) = &mut self.inspector {
-            inspector.world(&event);
-        }
+        self.watches.iter_mut().for_each(|watch| watch.hear(self.now, &event));
         self.pods_hear(&event);
-        if let Some(watch) = &mut self.setting_watch {
-            watch.world(self.now, &event);
-        }
         self.batch.earlier += 1;
         self.observing.world(self.now, event);
     }

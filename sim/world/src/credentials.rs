@@ -10,6 +10,11 @@ use trial_model::{
 };
 
 use super::{World, director::Control};
+use crate::{
+    scenario::{Scenario, file::Verify, own_nodes::BuiltInClients},
+    trace::clock::EPOCH,
+};
+use trial_model::config::TextSetting;
 
 /// What a node of a cluster with security starts with.
 #[derive(Clone, Debug)]
@@ -75,4 +80,29 @@ impl World {
             }
         }
     }
+}
+
+/// The listeners. `None` if the scenario has no security.
+pub fn auth_setup(scenario: &Scenario) -> Option<AuthSetup> {
+    let security = scenario.topology.security.as_ref()?;
+    let ([clients, brokers, controllers], mut config) = (security.listeners(), scenario.security_config());
+    if scenario.verify.is_some() {
+        config.super_users = TextSetting(format!("{};User:{}", config.super_users.0, Verify::NAME).into());
+    }
+    let users =
+        scenario.users().into_iter().map(str::to_owned).chain(scenario.servers().map(|it| it.to_string()));
+    let BuiltInClients { setup, auditor, prober } = BuiltInClients::NODES;
+    Some(AuthSetup {
+        config,
+        clients,
+        brokers,
+        controllers,
+        passwords: users
+            .map(|user| (user.as_str().into(), security.user(&user).map_or(1, |it| it.password)))
+            .collect(),
+        token_lifetime: security.token_lifetime(),
+        epoch: EPOCH,
+        exempt: [setup, auditor, prober].into_iter().collect(),
+        trusts_servers: !security.config.contains_key("super.users"),
+    })
 }

@@ -8,13 +8,13 @@
 //! that looks at several nodes (checks, triggers, readers) runs at the end of an instant, so it sees the same on every
 //! engine.
 //!
-//! - `clock`, `latency`: the machines' clocks, and random durations.
+//! - `latency`: random durations.
 //! - `network`, `disk`: when messages arrive and disk operations are done, and their faults.
 //! - `director`: the phases of a run, its faults and the commands for clients.
 //! - `engine`: the loops that run the nodes.
 //! - `slot`: what belongs to one node besides the node itself.
 //! - `agenda`: when each node needs attention next.
-//! - `batch`: steps that the observers have not seen yet.
+//! - `cpu`: the processor time of a thread.
 //! - `reseeding`, `branching`: how a run goes on with another seed, or as that of another scenario.
 //! - `controls`: what the director does to processes, disks, clocks and links.
 //! - `combined`: a broker and a controller in one process.
@@ -26,14 +26,13 @@
 //! - `interruption`: ctrl-c while one of them computes.
 //! - `tally`: the counters.
 
-pub mod clock;
 pub mod latency;
 pub mod network;
 pub mod disk;
 pub mod director;
 pub mod engine;
 mod agenda;
-mod batch;
+pub mod cpu;
 mod reseeding;
 mod branching;
 mod controls;
@@ -46,6 +45,8 @@ mod guests;
 mod interruption;
 mod slot;
 mod tally;
+
+use std::any::Any;
 
 use trial_model::{
     command::NodeCommand,
@@ -61,28 +62,27 @@ use trial_model::{
 
 use self::{
     agenda::Agenda,
-    batch::Batch,
     guests::GuestList,
     pair::{Gate, Partner, Signal},
-    slot::SteppedNode,
 };
 pub use self::{
-    credentials::NodeSecurity,
+    credentials::{NodeSecurity, auth_setup},
     guests::Guests,
     observers::{Observers, Observing},
     slot::{Life, Slot},
     tally::Tally,
 };
 
+use crate as world;
 use crate::{
-    check::{Inspector, Judge},
-    run::Progress,
     trace::{
         InputKind,
+        batch::{Aside, Batch},
         causes::CauseRecorder,
         digest::{self, Digest},
         is_conversation,
         names::{RunNames, SharedNames},
+        observer::{Observer, StepWatch},
         world_event::Stop,
     },
     world::{
@@ -95,6 +95,9 @@ use crate::{
         network::{Delivery, Network},
     },
 };
+use trial_scenario::{self as scenario, family, words};
+pub use trial_trace::clock;
+use trial_trace::{self as trace, secrets};
 
 /// The index of a node in the world.
 pub type NodeIndex = usize;
@@ -114,7 +117,7 @@ pub struct World {
     /// The nodes that are a broker and a controller in one process.
     pub combined: crate::scenario::combined::Combined,
     role_changes: combined::RoleChanges,
-    pub(crate) inspector: Option<Inspector>,
+    watches: Vec<Box<dyn StepWatch>>,
     /// The names of nodes and topics.
     pub names: RunNames,
     /// A copy of `names` for the inspector and for the result of the run. The world keeps it up to date.
@@ -128,10 +131,10 @@ pub struct World {
     agenda: Agenda,
     instant: ThisInstant,
     /// Steps that observers have not seen yet.
-    pub(crate) batch: Batch,
+    batch: Batch,
     /// The events of these steps that create topics.
     named: Vec<Event>,
-    pub(crate) observing: Observing,
+    observing: Observing,
     steps: u64,
     scratch: Scratch,
     ended: bool,
@@ -147,9 +150,18 @@ pub struct World {
     /// Sentences for the report.
     notes: Vec<String>,
     /// The settings of the world itself that have acted, each time by itself.
-    acted: Vec<crate::acted::ActedSetting>,
-    /// Recognises the acts of the nodes' settings, if the run asks for them.
-    pub(crate) setting_watch: Option<Box<crate::acted::SettingWatch>>,
+    acted: Vec<crate::trace::acted::ActedSetting>,
+}
+
+/// How far a run has come.
+#[derive(Clone, Copy, Debug)]
+pub struct Progress {
+    /// The simulated time.
+    pub at: Instant,
+    /// The current phase.
+    pub phase: crate::trace::world_event::Phase,
+    /// When the phase ends at the latest. If a settle phase goes into overtime, this moves on.
+    pub phase_ends: Instant,
 }
 
 /// What has happened in the current instant so far.
@@ -198,7 +210,6 @@ impl World {
         nodes: Vec<SimulatedNode>,
         network: Network,
         director: Director,
-        inspector: Option<Inspector>,
         observing: Observing,
         shared_names: SharedNames,
         progress: Option<Box<dyn FnMut(Progress) -> bool + Send>>,
@@ -212,7 +223,7 @@ impl World {
             slots,
             network,
             director,
-            inspector,
+            watches: Vec::new(),
             names,
             shared_names,
             seeds: Default::default(),
@@ -236,7 +247,6 @@ impl World {
             pods: None,
             notes: Vec::new(),
             acted: Vec::new(),
-            setting_watch: None,
         }
     }
 
@@ -244,6 +254,29 @@ impl World {
     /// reader of the trace.
     pub fn write_down(&mut self, scribe: CauseRecorder) {
         self.scribe = Some(scribe);
+    }
+
+    /// Shows every step to `watch`. Must be called before the first instant.
+    pub fn add_watch(&mut self, watch: impl StepWatch) {
+        self.watches.push(Box::new(watch));
+    }
+
+    /// The watch of this type.
+    pub fn watch<T: StepWatch>(&mut self) -> Option<&mut T> {
+        self.watches.iter_mut().find_map(|watch| (&mut **watch as &mut dyn Any).downcast_mut())
+    }
+
+    /// Gives the observer a message, before the steps of this instant.
+    pub fn tell_observer(&mut self, aside: Aside) {
+        self.batch.asides.push(aside);
+    }
+
+    /// Asks the observer once it has seen all that was shown so far. `None` if the run has none of this type.
+    pub fn ask_observer<O: Observer, T: Send + 'static>(
+        &mut self,
+        question: impl FnOnce(&O) -> T + Send + 'static,
+    ) -> Option<T> {
+        self.observing.ask(|it| (it.judge.as_deref()? as &dyn Any).downcast_ref().map(question))
     }
 
     /// Records from now on how full the disks are.
@@ -433,13 +466,10 @@ impl World {
                 scribe.note_timer(self.now, slot.id, node, &slot.clock);
             }
         }
-        if let Some(watch) = &mut self.setting_watch {
-            watch.stepped(index, input, effects, node);
-        }
         let sends = slot.sends.take();
-        if let (Some(inspector), Some(node)) = (&mut self.inspector, node) {
-            self.ended |=
-                inspector.stepped(self.now, index, effects, SteppedNode { slot, node, inner_steps });
+        let stepped = node.map(|node| slot.stepped(node, inner_steps));
+        for watch in &mut self.watches {
+            self.ended |= watch.after_step(self.now, index, input, effects, stepped.as_ref());
         }
         if effects.events.is_empty() {
             // A producer reports the record once it is in a batch.
@@ -489,11 +519,8 @@ impl World {
     #[inline]
     pub fn note_input(&mut self, index: NodeIndex, input: &Input) {
         self.slots[index].chain.step(self.now, input);
-        if let Some(watch) = &mut self.setting_watch {
-            watch.takes(self.now, index, input, &self.slots[index].clock);
-        }
-        if let Some(inspector) = &mut self.inspector {
-            inspector.takes(self.now, self.slots[index].clock.now(self.now), index, input);
+        for watch in &mut self.watches {
+            watch.before_step(self.now, index, input, &self.slots[index].clock);
         }
         if let Input::Told(command) = input
             && let NodeCommand::Send(record) = &**command
@@ -594,16 +621,13 @@ impl World {
 
     /// Whether the judge has found a violation at which `stop_at_first` ends the run.
     fn has_violation(&mut self) -> bool {
-        let has_found = |judge: &Judge| judge.violations().iter().any(|it| !it.is_early());
-        self.observing.ask(move |it| it.judge.as_ref().is_some_and(has_found))
+        self.observing.ask(|it| it.judge.as_ref().is_some_and(|judge| judge.has_violation()))
     }
 
     /// Shows all closed instants to the observers.
     fn show_batch(&mut self) {
         self.batch.named.append(&mut self.named);
-        if let Some(inspector) = &mut self.inspector {
-            self.batch.asides = inspector.take_asides();
-        }
+        self.batch.asides.extend(self.watches.iter_mut().filter_map(|watch| watch.take_aside()));
         self.observing.see(&mut self.batch);
     }
 
@@ -632,11 +656,8 @@ impl World {
         self.finish_pods();
         self.close_instant();
         self.show_batch();
-        let (Observers { mut judge, tally, recorder, .. }, observed) = self.observing.end();
+        let (Observers { judge, tally, recorder, .. }, observed) = self.observing.end();
         let complete = orderly && self.director.is_complete();
-        if let (Some(judge), Some(inspector)) = (&mut judge, self.inspector.take()) {
-            judge.take_gaps(inspector.into_gaps());
-        }
         let digest = digest::join(self.slots.iter().map(|slot| (slot.id.0, &slot.chain)));
         let chains = self.slots.iter().map(|slot| (slot.id, slot.chain.value())).collect();
         let saturations = self.network.saturations();
@@ -661,8 +682,7 @@ impl World {
             setup_done,
             settled,
             observed,
-
-            setting_watch: self.setting_watch,
+            watches: self.watches,
             acted: self.acted,
             full_links: self.network.full_links(),
             secrets: recorder.secrets(),
@@ -686,13 +706,13 @@ pub struct Outcome {
     /// The run had all its phases.
     pub complete: bool,
     /// The checks, with the violations they found.
-    pub judge: Option<Judge>,
+    pub judge: Option<Box<dyn Observer>>,
     /// The counters.
     pub tally: Tally,
     /// What the result must not show.
     pub secrets: crate::secrets::Secrets,
     /// The faults that happened.
-    pub faults: Vec<crate::run::FaultRecord>,
+    pub faults: Vec<crate::trace::fault_record::FaultRecord>,
     /// When the clients began, if they waited for the cluster.
     pub clients_began: Option<Instant>,
     /// When the setup noticed that all topics exist. A mirror and the automatic creation of topics wait for that.
@@ -702,13 +722,21 @@ pub struct Outcome {
     /// Processor time of the observers, if they had a thread of their own.
     pub observed: std::time::Duration,
     /// The settings of the world itself that have acted, each time by itself.
-    pub acted: Vec<crate::acted::ActedSetting>,
-    /// The acts of the nodes' settings.
-    pub setting_watch: Option<Box<crate::acted::SettingWatch>>,
+    pub acted: Vec<crate::trace::acted::ActedSetting>,
+    /// The watches, with what they have seen.
+    watches: Vec<Box<dyn StepWatch>>,
     /// When links had no bandwidth left.
     pub full_links: Vec<network::FullLink>,
     /// When machines had no bandwidth left.
     pub saturations: Vec<network::Saturation>,
+}
+
+impl Outcome {
+    /// The watch of this type, with what it has seen.
+    pub fn take_watch<T: StepWatch>(&mut self) -> Option<T> {
+        let place = self.watches.iter().position(|watch| (&**watch as &dyn Any).is::<T>())?;
+        (self.watches.remove(place) as Box<dyn Any>).downcast().ok().map(|watch| *watch)
+    }
 }
 
 /// The index of a node among the slots of a world. Panics if it is not among them.

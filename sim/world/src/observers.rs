@@ -10,9 +10,8 @@ use trial_model::time::Instant;
 
 use super::{Batch, Tally};
 use crate::{
-    check::Judge,
     cpu::ThreadClock,
-    trace::{Recorder, names::SharedNames, world_event::WorldEvent},
+    trace::{Recorder, names::SharedNames, observer::Observer, world_event::WorldEvent},
 };
 
 /// How many batches may wait for the observers. The simulation pauses when there are more.
@@ -25,7 +24,7 @@ pub struct Observers {
     /// The counters.
     pub tally: Tally,
     /// The checks. `None` if the run is not judged.
-    pub judge: Option<Judge>,
+    pub judge: Option<Box<dyn Observer>>,
     /// The names of nodes and topics as of the batch that is shown. The checks share them.
     pub names: SharedNames,
 }
@@ -39,21 +38,14 @@ impl Observers {
         batch.since(0).for_each(|step| self.tally.step(step.at, step.node, step.events, &names));
         // The checks lock the names themselves.
         drop(names);
-        let Some(judge) = &mut self.judge else { return };
-        judge.take_asides(std::mem::take(&mut batch.asides));
-        judge.take_blocked(std::mem::take(&mut batch.blocked));
-        judge.take_wire(std::mem::take(&mut batch.wire));
-        for (step, ends) in batch.instants() {
-            judge.step(step.at, step.node, step.events);
-            if ends {
-                judge.end_of_instant(step.at);
-            }
+        if let Some(judge) = &mut self.judge {
+            judge.see(batch);
         }
     }
 
     fn world(&mut self, at: Instant, event: &WorldEvent) {
         if let Some(judge) = &mut self.judge {
-            judge.world(at, event);
+            judge.hear(at, event);
         }
         self.tally.world(at, event);
         self.recorder.world(at, event, &self.names.get());

@@ -23,7 +23,7 @@ impl World {
     }
 
     /// The same from a time of the scenario on, and also for the workload and the threads of real processes.
-    pub(crate) fn branch_at(&mut self, time: Duration, seed: u64) {
+    pub fn branch_at(&mut self, time: Duration, seed: u64) {
         self.seeds.branch = Some((time, seed));
     }
 

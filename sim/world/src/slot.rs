@@ -6,7 +6,7 @@ use trial_model::{
     broker::{BrokerPast, StatedData},
     config::Release,
     disk::{DiskId, DiskReply},
-    event::{Event, RecordTag},
+    event::RecordTag,
     machine::{Input, Machine, NodeSetup},
     node::{Node, Role},
     quota::QuotaSetup,
@@ -19,9 +19,11 @@ use trial_model::{
 
 use super::{NodeSecurity, SimulatedNode};
 use crate::{
-    check::Inside,
-    judge::inspector::Stepped,
-    trace::digest::Chain,
+    trace::{
+        digest::Chain,
+        observer::{NodeMachine, SteppedNode},
+        stored::DiskFiles,
+    },
     world::{clock::NodeClock, disk::Disks},
 };
 
@@ -84,35 +86,16 @@ pub struct Slot {
     deadline_taken: Option<Instant>,
 }
 
-/// A node right after its step.
-pub struct SteppedNode<'a> {
-    pub slot: &'a Slot,
-    pub node: &'a Node,
-    /// Its own steps, if it is behind TLS or SASL.
-    pub inner_steps: Option<&'a [InnerStep]>,
-}
-
-impl Stepped for SteppedNode<'_> {
-    fn process(&self) -> (NodeId, &Role, &Node) {
-        (self.slot.id, &self.slot.role, self.node)
+impl NodeMachine for Slot {
+    fn disk(&self, index: usize) -> Option<&dyn DiskFiles> {
+        Some(index.checked_sub(1).map_or(Some(&self.disks.first), |other| self.disks.others.get(other))?)
     }
 
-    fn inner_steps(&self) -> Option<&[InnerStep]> {
-        self.inner_steps
-    }
-
-    fn inside<'a>(&'a self, at: Instant, events: &'a [Event]) -> Inside<'a> {
-        let Slot { id, clock, disks, .. } = self.slot;
-        let (disk, other_disks) = (&disks.first, &disks.others[..]);
-        Inside { node: *id, state: self.node, disk, other_disks, now: clock.now(at), events }
-    }
-
-    fn is_at_rest(&self, at: Instant) -> bool {
-        let SteppedNode { slot, node, .. } = self;
-        slot.inbox.is_empty()
-            && slot.disks.next_due().is_none()
+    fn is_at_rest(&self, at: Instant, node: &Node) -> bool {
+        self.inbox.is_empty()
+            && self.disks.next_due().is_none()
             && node.has_idle_threads()
-            && slot.deadline_due(node.deadline()).is_none_or(|due| due > at + super::TICK)
+            && self.deadline_due(node.deadline()).is_none_or(|due| due > at + super::TICK)
     }
 }
 
@@ -197,6 +180,12 @@ impl Slot {
         let node = if self.level_changes { node.in_changing_cluster() } else { node };
         let Some(it) = &self.security else { return node };
         node.with_access(Arc::clone(&it.access)).guarded(&setup, Arc::clone(&it.auth), it.credentials.clone())
+    }
+
+    /// What watches see of its process after a step.
+    #[inline]
+    pub fn stepped<'a>(&'a self, state: &'a Node, inner_steps: Option<&'a [InnerStep]>) -> SteppedNode<'a> {
+        SteppedNode { id: self.id, role: &self.role, state, inner_steps, clock: &self.clock, machine: self }
     }
 
     /// The next process runs this version of Kafka.

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use crate::{
-    judge::unshown::Attempts,
+    trace::attempts::Attempts,
     trace::names::MIRROR,
     trace::{
         names::RunNames,

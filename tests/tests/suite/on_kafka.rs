@@ -113,13 +113,14 @@ fn a_campaign_on_kafka_names_what_it_needs() {
 #[test]
 fn kafka_plays_sasl_without_its_tls_beside_a_program() {
     let plain = trial_tests::load(&trial_tests::root().join("tests/kafka/sasl.scenario.json"));
-    assert_eq!(plain.refused_by_kafka(), []);
+    assert_eq!(plain.refused_by_kafka(trial::check::not_judged_on_kafka), []);
     let text = serde_json::to_string(&plain).unwrap().replace("SASL_PLAINTEXT", "SASL_SSL");
     let mut secured = trial::scenario::load(&text, &[]).unwrap();
-    assert_eq!(secured.refused_by_kafka(), []);
+    assert_eq!(secured.refused_by_kafka(trial::check::not_judged_on_kafka), []);
     let program = serde_json::json!({ "program": { "name": "app", "run": ["true"] } });
     secured.workload.push(serde_json::from_value(program).unwrap());
-    let left_out: Vec<String> = secured.fit_to_kafka().into_iter().map(|it| it.what).collect();
+    let left_out: Vec<String> =
+        secured.fit_to_kafka(trial::check::not_judged_on_kafka).into_iter().map(|it| it.what).collect();
     assert_eq!(left_out, ["TLS for clients", "TLS for brokers"]);
     assert_eq!(secured.topology, plain.topology);
 }

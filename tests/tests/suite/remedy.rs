@@ -2,6 +2,7 @@
 
 use std::{fs, path::Path, process::Command, sync::Arc};
 
+use trial::judge::require::Required;
 use trial::{
     Scenario,
     remedy::{Answer, Found, Limits, Question, Tried, search},

@@ -41,10 +41,10 @@ pub fn bug_name(text: &str) -> Result<BugName, String> {
 /// Parses the name of a check. The error for an unknown name suggests the most similar names. `sometimes` is refused,
 /// because it is a goal.
 pub fn check_name(text: &str) -> Result<CheckName, String> {
-    match text.parse::<CheckName>() {
-        Ok(CheckName::SOMETIMES) => Err("`sometimes` is a goal, not a check: see `trial list checks`".into()),
-        Ok(check) => Ok(check),
-        Err(_) => {
+    match CheckName::new(text) {
+        CheckName::SOMETIMES => Err("`sometimes` is a goal, not a check: see `trial list checks`".into()),
+        check if crate::scenario::rule_names::checks().contains(&check.0) => Ok(check),
+        _ => {
             let near = nearest(text, CATALOGUE.iter().chain(REQUIREMENTS).map(|check| check.name));
             let near = near.unwrap_or_else(|| "see `trial list checks`".into());
             Err(format!("there is no check `{text}`: {near}"))

@@ -86,7 +86,11 @@ impl OnArgs {
             );
             return Err(output.fail(Exit::Usage, &why));
         }
-        let refused = if scenario.kafka.is_some() { scenario.refused_by_kafka() } else { Vec::new() };
+        let refused = if scenario.kafka.is_some() {
+            scenario.refused_by_kafka(trial_sim::check::not_judged_on_kafka)
+        } else {
+            Vec::new()
+        };
         if !refused.is_empty() {
             let lines =
                 refused.iter().map(|it| format!("\n  {} ({}): {}", it.what, it.path.join("."), it.why));

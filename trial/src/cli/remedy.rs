@@ -30,6 +30,7 @@ use crate::{
     },
     shown::ShowPath,
 };
+use trial_sim::judge::require::Required;
 
 /// With so many seeds Kafka may try to break the requirement.
 const KAFKA_SEEDS: u32 = 3;

@@ -17,7 +17,7 @@ pub struct RequireArgs {
     #[arg(long, value_name = "REQUIREMENT")]
     require: Vec<String>,
     /// Fail a run in which a check needs this excuse, or with `all` any excuse (`trial list excuses`).
-    #[arg(long, value_name = "NAME|all")]
+    #[arg(long, value_name = "NAME|all", value_parser = trial_library::scenario::rule_names::excuse_name)]
     no_excuse: Vec<ExcuseName>,
 }
 

@@ -22,6 +22,7 @@ use crate::{
         values::{CheckName, Seed},
     },
 };
+use trial_sim::judge::expectation::Expectation;
 
 /// The number of seeds that a search tries by default.
 pub const SEEDS: u64 = 50;

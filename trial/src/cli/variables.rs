@@ -127,6 +127,6 @@ pub fn require(scenario: &Scenario, output: &mut Output) -> Result<(), Exit> {
     super::container::consider(scenario);
     scenario
         .check_variables()
-        .and_then(|()| scenario.check_containers())
+        .and_then(|()| trial_sim::guests::containers::check_containers(scenario))
         .map_err(|why| output.fail(Exit::Usage, &why))
 }

@@ -26,6 +26,7 @@ use super::{
     staging::{Start, is_placed},
     victims::{FaultStart, Hit, hits},
 };
+use trial_sim::judge::expectation::Expectation;
 
 /// How much a finding counts in the comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -123,7 +124,7 @@ impl Facts {
             self.detailed(format!("the requirement {}", it.check), "is broken", usual, &it.headline);
         }
         for it in &run.excused {
-            let is_expected = matches!(&scenario.expect, Expect::Excused(name) if name.means(it.excuse));
+            let is_expected = matches!(&scenario.expect, Expect::Excused(name) if name.means(it.excuse.name));
             let severity = if is_expected { Severity::Subject } else { usual };
             self.detailed(
                 format!("the excuse {}", it.excuse.name),

@@ -118,7 +118,11 @@ impl Staged {
         left_out.extend(stage_second_cluster(&scenario, seed, &mut for_kafka, &mut lead).unwrap_or_default());
         head_start::plan(&mut for_kafka, &start, &run, lead);
         // Brokers and controllers may have the same key.
-        for it in for_kafka.fit_to_kafka().into_iter().map(|it| format!("{}: {}", it.what, it.why)) {
+        for it in for_kafka
+            .fit_to_kafka(trial_sim::check::not_judged_on_kafka)
+            .into_iter()
+            .map(|it| format!("{}: {}", it.what, it.why))
+        {
             if !left_out.contains(&it) {
                 left_out.push(it);
             }

@@ -218,7 +218,7 @@ impl Start {
 /// The scenario with the settings that Kafka can have, if they are others. Planted bugs and all else stay.
 pub(super) fn with_settings_of_kafka(scenario: &Scenario) -> Option<Scenario> {
     let (mut fitted, mut same) = (scenario.clone(), scenario.clone());
-    let left_out = fitted.fit_to_kafka();
+    let left_out = fitted.fit_to_kafka(trial_sim::check::not_judged_on_kafka);
     same.topology.broker_config = fitted.topology.broker_config;
     same.topology.controller_config = fitted.topology.controller_config;
     same.topology.node_config = fitted.topology.node_config;

@@ -17,6 +17,7 @@ use crate::{
         values::Span,
     },
 };
+use trial_sim::judge::require::Required;
 
 /// What the runs that break a requirement have shown.
 #[derive(Clone, Debug, Default)]

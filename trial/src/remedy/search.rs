@@ -25,6 +25,7 @@ use crate::{
     scenario::{Change, file::Requirement, requirement, values::Seed},
     search::lab::{Lab, Tell},
 };
+use trial_sim::judge::require::Required;
 
 /// What is asked.
 #[derive(Clone, Debug)]

@@ -15,6 +15,7 @@ use crate::report::{
     waits,
     words::{counted, grouped, wrapped},
 };
+use trial_sim::judge::require::Required;
 
 /// The width of the text.
 const COLUMNS: usize = 100;

@@ -18,8 +18,8 @@ use trial_programs::Sockets;
 
 use super::{Cluster, Surroundings, connections::Connections, inspection::Inspection};
 use crate::{
+    scenario::broker_configs::controller_config,
     scenario::{combined::Combined, file::Topology},
-    simulate::controller_config,
     trace::{InputKind, world_event::WorldEvent},
     world::{
         NodeIndex, World,

@@ -17,8 +17,8 @@ use crate::{
         inspector::BETWEEN_LOOKS,
         outside::{Exchange, Outside, ShownLog},
     },
+    scenario::broker_configs::{broker_config, controller_config},
     scenario::file::{Disk, Topology},
-    simulate::{broker_config, controller_config},
     world::{NodeIndex, World},
 };
 

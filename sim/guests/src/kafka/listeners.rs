@@ -13,7 +13,7 @@ use trial_model::{
 };
 use trial_secure::simulated::{self, password};
 
-use crate::{scenario::Scenario, simulate::auth_setup, world::director::workload::BuiltInClients};
+use crate::{scenario::Scenario, world::auth_setup, world::director::workload::BuiltInClients};
 
 /// The super user that prepares and audits a run.
 pub const INTERNAL: &str = "trial-internal";

@@ -27,11 +27,11 @@ use super::{
 };
 use crate::{
     guests::programs::address_of,
+    scenario::broker_configs::{broker_config, controller_config},
     scenario::{
         Scenario,
         file::{Actor, Disk, Topology},
     },
-    simulate::{AllNodes, broker_config, controller_config},
 };
 
 /// The topics of coordinators, each with the setting for its number of partitions.
@@ -143,7 +143,7 @@ fn client_names(scenario: &Scenario) -> BTreeMap<NodeId, [Requester; 2]> {
                 .map_or([plain.clone(), plain], |it| [it.producing.clone(), it.otherwise.clone()]),
         )
     };
-    AllNodes::of(scenario).called().into_iter().map(named).collect()
+    scenario.client_names().into_iter().map(named).collect()
 }
 
 /// The servers of a scenario, with formatted disks. With `warms_up` they list their classes.
@@ -153,7 +153,7 @@ pub fn cluster(
     keep: Option<&Path>,
     warms_up: bool,
 ) -> Result<Cluster, String> {
-    let (topology, nodes) = (&scenario.topology, AllNodes::of(scenario).servers);
+    let (topology, nodes) = (&scenario.topology, scenario.servers().collect::<Vec<_>>());
     let hosts: Vec<Host> =
         nodes.iter().map(|it| Host { address: address_of(*it), names: vec![it.to_string()] }).collect();
     let mut stage =

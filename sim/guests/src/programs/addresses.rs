@@ -10,12 +10,12 @@ use trial_programs::Host;
 use trial_wire::{ClusterBook, Endpoint};
 
 use crate::{
+    scenario::broker_configs::broker_config,
     scenario::{
         Scenario,
         file::{Topology, Verify},
         services::BrokerListener,
     },
-    simulate::broker_config,
     trace::names::VERIFY,
 };
 

@@ -149,7 +149,8 @@ pub fn add_programs(
     keep: Option<&Path>,
     build: WarmUpWorld,
 ) {
-    if let Err(why) = scenario.check_variables().and_then(|()| scenario.check_containers()) {
+    if let Err(why) = scenario.check_variables().and_then(|()| crate::containers::check_containers(scenario))
+    {
         return world.give_up_programs(None, why);
     }
     let addresses = Addresses::of(scenario);

@@ -475,10 +475,12 @@ mod tests {
         },
         record::{batch::ProducerStamp, codec::BatchBuilder},
         time::Timestamp,
+        units::{ProducerEpoch, ProducerId, Sequence, TopicId},
     };
 
     use super::*;
-    use crate::judge::testing::{P, stamp};
+
+    const P: TopicPartition = TopicPartition::new(TopicId(2), 0);
 
     /// How many events come of a batch that is sent and acknowledged twice.
     fn events_of_two_sends(producer: Option<ProducerStamp>) -> usize {
@@ -512,7 +514,8 @@ mod tests {
 
     #[test]
     fn a_batch_that_is_sent_again_after_its_acknowledgement_is_new_only_without_idempotence() {
-        assert_eq!(events_of_two_sends(stamp(1, 0, 0)), 2);
+        let stamp = ProducerStamp { id: ProducerId(1), epoch: ProducerEpoch(0), base_sequence: Sequence(0) };
+        assert_eq!(events_of_two_sends(Some(stamp)), 2);
         assert_eq!(events_of_two_sends(None), 4);
     }
 }

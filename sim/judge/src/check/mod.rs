@@ -29,7 +29,7 @@ use std::{collections::BTreeMap, sync::LazyLock};
 
 use trial_model::{event::EventNames, time::Instant, units::NodeId};
 
-pub(crate) use self::mirror::mirror_keeps_up;
+pub use self::mirror::mirror_keeps_up;
 // A check names another one without its folder: each folder imports all of these.
 use self::{
     admin::*, broker::*, client::*, consumer::*, controller::*, group::*, log::*, mirror::*, node::*,

@@ -16,7 +16,7 @@ use super::rule::is_commit;
 use crate::judge::ledger::{Ledger, Reader};
 
 #[derive(Default)]
-pub(crate) struct Commits(BTreeMap<GroupId, BTreeMap<NamedPartition, Vec<CommitRequest>>>);
+pub struct Commits(BTreeMap<GroupId, BTreeMap<NamedPartition, Vec<CommitRequest>>>);
 
 #[derive(Clone, Copy)]
 struct CommitRequest {

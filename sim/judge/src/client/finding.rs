@@ -66,7 +66,7 @@ impl ClientFinding {
     }
 
     /// The same as the violation of a requirement.
-    pub(crate) fn violation(&self, finding: Finding) -> Violation {
+    pub fn violation(&self, finding: Finding) -> Violation {
         let label = |text: &str| Label::ALL.iter().map(|it| it.text()).find(|it| *it == text);
         let lines = self.evidence.iter().filter_map(|it| Some((label(&it.0)?, it.1.clone()))).collect();
         Violation {

@@ -53,7 +53,7 @@ pub fn is_client_requirement(name: &str) -> bool {
 
 /// Passes the events of all programs but `verify` to the rules. Each process has rules of its own.
 #[derive(Default)]
-pub(crate) struct ClientWatch {
+pub struct ClientWatch {
     processes: BTreeMap<NodeId, ClientProcess>,
     rules: BTreeMap<NodeId, Vec<Box<dyn Check>>>,
     /// The rules of the processes that have ended.
@@ -62,7 +62,7 @@ pub(crate) struct ClientWatch {
     next_tick: Instant,
     /// The start of `verify` that the rules have heard of.
     verified_at: Option<Instant>,
-    pub(crate) settings: SeenSettings,
+    pub settings: SeenSettings,
     pub(crate) commits: Commits,
 }
 
@@ -154,7 +154,7 @@ impl ClientWatch {
 
     /// A program whose member of a group keeps its session alive, and is assigned `partition` if there is one.
     #[allow(dead_code, reason = "only programs need it, and not every system has them")]
-    pub(crate) fn live_member(
+    pub fn live_member(
         &self,
         scene: Scene<'_>,
         group: &GroupId,
@@ -173,7 +173,7 @@ impl ClientWatch {
     }
 
     /// The first finding of each rule about each node, the earliest first.
-    pub(crate) fn findings(&self, scene: Scene<'_>) -> Vec<ClientFinding> {
+    pub fn findings(&self, scene: Scene<'_>) -> Vec<ClientFinding> {
         let mut all: Vec<ClientFinding> = Vec::new();
         let rules = self.former_rules.iter().chain(self.rules.values().flatten());
         for new in rules.filter_map(|rule| rule.finding(scene)) {

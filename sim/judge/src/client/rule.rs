@@ -20,7 +20,7 @@ use crate::{
 };
 
 #[derive(Clone, Copy)]
-pub(crate) enum Observation<'a> {
+pub enum Observation<'a> {
     Request(&'a Exchange),
     Response {
         request: &'a Exchange,
@@ -37,7 +37,7 @@ pub(crate) enum Observation<'a> {
 
 /// A failed connection to a broker.
 #[derive(Clone, Copy)]
-pub(crate) struct Disconnect {
+pub struct Disconnect {
     pub(super) broker: NodeId,
     pub(super) connection: u32,
     pub(super) why: ConnectionFailure,
@@ -120,7 +120,7 @@ impl Streak {
 
 /// What a rule sees. The scene's node is that of its process.
 #[derive(Clone, Copy)]
-pub(crate) struct Context<'a> {
+pub struct Context<'a> {
     pub(super) scene: Scene<'a>,
     pub(super) process: &'a ClientProcess,
     /// All that run.

@@ -16,7 +16,7 @@ pub type ClientSettings = BTreeMap<String, BTreeMap<String, BTreeSet<String>>>;
 const VALUES: usize = 3;
 
 #[derive(Default)]
-pub(crate) struct SeenSettings(BTreeMap<(NodeId, &'static str), BTreeSet<String>>);
+pub struct SeenSettings(BTreeMap<(NodeId, &'static str), BTreeSet<String>>);
 
 impl SeenSettings {
     fn set(&mut self, node: NodeId, key: &'static str, value: Option<impl Display>) {
@@ -68,7 +68,7 @@ impl SeenSettings {
         self.set(node, "partition.assignment.strategy", response.fields.assignor.as_ref());
     }
 
-    pub(crate) fn by_program(&self, setup: &JudgeSetup) -> ClientSettings {
+    pub fn by_program(&self, setup: &JudgeSetup) -> ClientSettings {
         let mut all = ClientSettings::new();
         for ((node, key), values) in &self.0 {
             let Some(client) = setup.client(*node) else { continue };

@@ -19,7 +19,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Partition {
     /// How many of the `min.insync.replicas` copies are missing because their replicas were removed. `before` is the
     /// state before the present one. Kafka's `PartitionReassignmentRevert` only keeps the ISR from becoming empty.
-    pub(in crate::judge) fn copies_dropped_since(&self, before: &PartitionState) -> usize {
+    pub(crate) fn copies_dropped_since(&self, before: &PartitionState) -> usize {
         let is_assigned = |node| self.truth.as_ref().is_some_and(|state| state.replicas.contains(&node));
         let removed = before
             .isr

@@ -113,8 +113,8 @@ mod tests {
         check::WorkResult,
         judge::testing::*,
         scenario::damage::Damage,
+        trace::stored::DamageDone,
         trace::world_event::{Phase, WorldEvent},
-        world::disk::DamageDone,
     };
 
     /// The record @1 is missing on a broker. The consumer reads the records around it.

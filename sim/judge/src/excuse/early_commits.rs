@@ -63,7 +63,7 @@ impl MetadataScope {
     }
 
     /// Whether the loss of such a record can cause the violation.
-    pub(in crate::judge) fn explains(self, violation: &Violation) -> bool {
+    pub(crate) fn explains(self, violation: &Violation) -> bool {
         let check = crate::check::CHECKS.iter().find(|it| it.info.name == violation.check);
         match (self, check.and_then(|it| it.relies_on)) {
             (_, Some(ReliesOn::Nothing)) => false,
@@ -90,7 +90,7 @@ pub(crate) struct EarlyCommits {
 
 impl Cluster {
     /// Takes the end of a process, after the judge has applied it.
-    pub(in crate::judge) fn note_unflushed_commits(&mut self, node: NodeId, lost_disk: bool) {
+    pub(crate) fn note_unflushed_commits(&mut self, node: NodeId, lost_disk: bool) {
         let quorum = &self.quorum;
         if quorum.majority() == 1 && quorum.members().contains(node) {
             // A disk that lies about its flushes is another cause.
@@ -108,7 +108,7 @@ impl Cluster {
 
     /// Takes an event before the judge applies it. Returns what the controller forgets with it.
     #[inline]
-    pub(in crate::judge) fn note_early_commits(&mut self, event: &Event) -> Option<Vec<MetadataScope>> {
+    pub(crate) fn note_early_commits(&mut self, event: &Event) -> Option<Vec<MetadataScope>> {
         if let Some((scope, at)) = MetadataScope::of(event) {
             let newest = self.early_commits.newest.entry(scope).or_insert(at);
             *newest = at.max(*newest);

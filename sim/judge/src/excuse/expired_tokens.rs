@@ -100,7 +100,7 @@ impl Scene<'_> {
     }
 
     /// The same, once the run has ended.
-    pub(in crate::judge) fn ends_without_tokens(&self, check: &CheckInfo) -> bool {
+    pub(crate) fn ends_without_tokens(&self, check: &CheckInfo) -> bool {
         self.is_over() && self.waits_for_tokens(check)
     }
 }

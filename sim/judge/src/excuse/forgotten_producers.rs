@@ -21,7 +21,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Partition {
     /// The replica on `node` does not know all producers from now on.
-    pub(in crate::judge) fn forgets_producers(&mut self, now: Instant, node: NodeId) {
+    pub(crate) fn forgets_producers(&mut self, now: Instant, node: NodeId) {
         self.forgetful_since.get_or_insert(now);
         if self.forgetful.iter().all(|(known, _)| *known != node) {
             self.forgetful.push((node, now));

@@ -24,7 +24,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// The follower of a forgotten proposal.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ForgottenFollower {
+pub struct ForgottenFollower {
     node: NodeId,
     leader: NodeId,
     epoch: LeaderEpoch,
@@ -38,12 +38,7 @@ pub(crate) struct ForgottenFollower {
 
 impl Partition {
     /// A leader forgets that it has proposed to add these followers.
-    pub(in crate::judge) fn forgets_proposal(
-        &mut self,
-        leader: NodeId,
-        based_on: PartitionEpoch,
-        added: &NodeSet,
-    ) {
+    pub(crate) fn forgets_proposal(&mut self, leader: NodeId, based_on: PartitionEpoch, added: &NodeSet) {
         let Some(epoch) = self.replica(leader).map(|it| it.epoch) else { return };
         let follower =
             |node| ForgottenFollower { node, leader, epoch, based_on, is_unknown: true, is_passed: false };
@@ -51,19 +46,19 @@ impl Partition {
     }
 
     /// A leader learns what has become of its proposals.
-    pub(in crate::judge) fn adopts_isr(&mut self, leader: NodeId) {
+    pub(crate) fn adopts_isr(&mut self, leader: NodeId) {
         self.forgotten.iter_mut().filter(|it| it.leader == leader).for_each(|it| it.is_unknown = false);
     }
 
     /// The excuse ends if the controller has not added the follower, or has removed it again.
-    pub(in crate::judge) fn keep_forgotten_in(&mut self, state: &PartitionState) {
+    pub(crate) fn keep_forgotten_in(&mut self, state: &PartitionState) {
         self.forgotten.retain(|it| {
             state.partition_epoch <= it.based_on || state.isr.contains(it.node) || state.elr.contains(it.node)
         });
     }
 
     /// It also ends with the first commit that should wait for the follower again, once the leader knows the outcome.
-    pub(in crate::judge) fn pass_forgotten(&mut self, moved: &HighWatermarkAdvance) {
+    pub(crate) fn pass_forgotten(&mut self, moved: &HighWatermarkAdvance) {
         let mut forgotten = std::mem::take(&mut self.forgotten);
         forgotten.retain(|it| it.is_unknown && it.epoch == moved.epoch);
         for it in &mut forgotten {
@@ -74,7 +69,7 @@ impl Partition {
     }
 
     /// `node` begins to lead. Returns the former leader if that has committed without it, or still may.
-    pub(in crate::judge) fn take_forgotten(&mut self, node: NodeId) -> Option<NodeId> {
+    pub(crate) fn take_forgotten(&mut self, node: NodeId) -> Option<NodeId> {
         let may_pass = |it: &ForgottenFollower| {
             let leader = self.replica(it.leader).filter(|_| it.is_unknown);
             leader.is_some_and(|own| own.role == Some(ReplicaRole::Leader) && own.epoch == it.epoch)

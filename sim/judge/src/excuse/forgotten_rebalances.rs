@@ -21,7 +21,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Groups {
     /// Takes an event before the judge applies it, also one of an unregistered coordinator.
     #[inline]
-    pub(in crate::judge) fn note_downgrade(&mut self, event: &Event) {
+    pub(crate) fn note_downgrade(&mut self, event: &Event) {
         let Event::GroupStateChanged { group, state, generation, coordinator, .. } = event else { return };
         let Some(group) = self.group_mut(group) else { return };
         match state {

@@ -74,7 +74,7 @@ mod tests {
     use trial_model::disk::FileName;
 
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Stop, world::disk::DamageDone};
+    use crate::{judge::testing::*, trace::stored::DamageDone, trace::world_event::Stop};
 
     /// Broker 2 loses power and recovers an empty log.
     fn recovers_empty(bench: &mut Bench, at: u64) {

@@ -20,7 +20,7 @@ pub struct Hearing {
 }
 
 impl Hearing {
-    pub(in crate::judge) fn at_end() -> Hearing {
+    pub(crate) fn at_end() -> Hearing {
         Hearing { is_at_end: true, ..Hearing::default() }
     }
 }
@@ -45,7 +45,7 @@ impl Scene<'_> {
     }
 
     /// The excuse because of which `is_excused` holds. Only a condition of an excuse can excuse anything.
-    pub(crate) fn excuse(&self, is_excused: impl FnOnce(Scene<'_>) -> bool) -> Option<&'static Excuse> {
+    pub fn excuse(&self, is_excused: impl FnOnce(Scene<'_>) -> bool) -> Option<&'static Excuse> {
         let hearing = Hearing::default();
         is_excused(Scene { hearing: Some(&hearing), ..*self }).then(|| hearing.granted.get())?
     }
@@ -58,7 +58,7 @@ impl Scene<'_> {
     }
 
     /// The excuses without which `look` would find a violation, each with this violation. It must find none with all.
-    pub(in crate::judge) fn needed_excuses(
+    pub(crate) fn needed_excuses(
         &self,
         look: impl Fn(Scene<'_>) -> Option<Violation>,
     ) -> Vec<(&'static Excuse, Violation)> {

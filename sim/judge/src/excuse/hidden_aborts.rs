@@ -77,7 +77,7 @@ pub(crate) struct HiddenAborts {
 impl HiddenAborts {
     /// Processes an event.
     #[inline]
-    pub(in crate::judge) fn hear(&mut self, setup: &JudgeSetup, at: Instant, node: NodeId, event: &Event) {
+    pub(crate) fn hear(&mut self, setup: &JudgeSetup, at: Instant, node: NodeId, event: &Event) {
         match *event {
             Event::TransactionBegan { partition, producer, .. } => {
                 self.logs.entry(partition).or_default().producers.insert(producer);

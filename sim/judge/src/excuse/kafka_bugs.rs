@@ -9,7 +9,7 @@ pub(crate) struct KafkaBug {
     /// The kind of harm.
     pub(crate) finding: Finding,
     /// The partition.
-    pub(crate) partition: TopicPartition,
+    pub partition: TopicPartition,
     /// The first record that shows it, if one does.
     pub(crate) offset: Option<Offset>,
     /// The harm: `orders-0 has no leader since 26.0s, although its replicas run`.

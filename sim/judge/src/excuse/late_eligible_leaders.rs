@@ -21,7 +21,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Cluster {
     /// The partition that an event leaves without an ISR and without a last known leader. Call it before the mirror applies the event.
-    pub(in crate::judge) fn loses_last_candidate(&self, event: &Event) -> Option<TopicPartition> {
+    pub(crate) fn loses_last_candidate(&self, event: &Event) -> Option<TopicPartition> {
         let Event::IsrShrunk { partition, state, .. } = event else { return None };
         let before = self.partition(*partition)?.truth.as_ref()?;
         // Usually the leader is the last to leave the ISR.

@@ -73,7 +73,7 @@ impl History {
     }
 
     /// Processes an event of a coordinator or a leader, before the judge applies it.
-    pub(in crate::judge) fn look_for_late_ends(&mut self, known: &CoordinatedTransactions, event: &Event) {
+    pub(crate) fn look_for_late_ends(&mut self, known: &CoordinatedTransactions, event: &Event) {
         match event {
             Event::TransactionStateChanged { transactional_id, state, epoch, .. } => {
                 let Some(result) = decision(*state) else { return };

@@ -27,7 +27,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 pub(crate) struct LateMetadata(BTreeMap<NodeId, (Instant, LeaderEpoch)>);
 
 impl LateMetadata {
-    pub(in crate::judge) fn hear(&mut self, now: Instant, broker: NodeId, event: &Event) {
+    pub(crate) fn hear(&mut self, now: Instant, broker: NodeId, event: &Event) {
         let Event::ControlRequestHandled { api: ApiKey::UpdateMetadata, is_late, error: None, epoch, .. } =
             event
         else {
@@ -95,7 +95,7 @@ impl Scene<'_> {
     }
 
     /// The same at the end of the run. Until then, the judge waits for the clients.
-    pub(in crate::judge) fn ends_with_late_metadata(&self) -> bool {
+    pub(crate) fn ends_with_late_metadata(&self) -> bool {
         self.is_over() && self.has_late_metadata()
     }
 }

@@ -11,7 +11,7 @@ use crate::judge::{
 
 /// Takes the place of an excuse if a violation follows from a loss that has none. No report names it: the violation is
 /// left out if the run has failed for a loss already, and fails the run otherwise.
-pub(in crate::judge) const UNEXCUSED_LOSS: Excuse = Excuse {
+pub(crate) const UNEXCUSED_LOSS: Excuse = Excuse {
     name: "unexcused_loss",
     is_bug: true,
     lasts: false,

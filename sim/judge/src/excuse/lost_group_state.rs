@@ -37,7 +37,7 @@ impl Scene<'_> {
     /// Whether a coordinator may have found a group in its log whose epochs contradict each other: compaction removed
     /// an old record in favour of a newer one, and an unclean election lost the newer one. Never if the scenario
     /// expects the check to fail.
-    pub(in crate::judge) fn excuses_state_of_group(&self, violation: &Violation) -> bool {
+    pub(crate) fn excuses_state_of_group(&self, violation: &Violation) -> bool {
         matches!(violation.finding, Finding::AssignedWrongly | Finding::NotReconciled)
             && !self.setup.demands(violation.check)
             && violation.group.as_ref().is_some_and(|group| self.excuses_group(group))

@@ -37,7 +37,7 @@ impl Partition {
     }
 
     /// The replica on `node` truncates its log, and forgets the epochs from there on.
-    pub(in crate::judge) fn count_truncation(&mut self, node: NodeId, to: Offset) {
+    pub(crate) fn count_truncation(&mut self, node: NodeId, to: Offset) {
         if self.may_misread_epochs(node, to) {
             let before = self.truncations.extract_if(.., |it| it.0 == node).last();
             self.truncations.push((node, to, before.filter(|it| it.1 == to).map_or(1, |it| it.2 + 1)));
@@ -87,8 +87,8 @@ mod tests {
     use crate::{
         judge::testing::*,
         scenario::damage::Damage,
+        trace::stored::DamageDone,
         trace::world_event::{Phase, WorldEvent},
-        world::disk::DamageDone,
     };
 
     fn damaged(broker: u32, damage: Damage) -> WorldEvent {

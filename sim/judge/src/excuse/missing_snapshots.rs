@@ -21,7 +21,8 @@ mod tests {
     };
 
     use crate::{
-        judge::testing::*, scenario::damage::Damage, trace::world_event::WorldEvent, world::disk::DamageDone,
+        judge::testing::*, scenario::damage::Damage, trace::stored::DamageDone,
+        trace::world_event::WorldEvent,
     };
 
     /// A broker that finds a damaged snapshot, or that has crashed, reads its segments. Nor does it miss an old snapshot.

@@ -111,7 +111,7 @@ pub(crate) use self::{
     kafka_bugs::KafkaBug,
     late_metadata::{LateMetadata, OldBrokerLists},
     misread_epochs::DamagedEpochs,
-    new_disks::NewDisks,
+    new_disks::of_new_disks,
     new_numbers::Renumberings,
     old_changelog_ends::OldChangelogEnds,
     out_of_order::ProducerReloads,

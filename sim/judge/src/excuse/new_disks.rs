@@ -1,12 +1,5 @@
 //! A broker with a new disk is unfenced before it has assigned its replicas to that disk.
 
-use std::collections::BTreeMap;
-
-use trial_model::{
-    event::{Event, PartitionState},
-    units::{BrokerEpoch, NodeId, NodeSet, Offset},
-};
-
 use super::{Excuse, OnKafka};
 use crate::judge::scene::Scene;
 
@@ -20,71 +13,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/only-replica-gets-a-new-disk"),
 };
 
-/// The brokers whose disks were replaced.
-#[derive(Default)]
-pub(crate) struct NewDisks {
-    /// Those that have not been unfenced since, with the epoch of their present process.
-    fenced: BTreeMap<NodeId, Option<BrokerEpoch>>,
-    /// Those that have been unfenced once, in their present process.
-    unfenced: NodeSet,
-    /// The last record that unfenced each broker. Every controller reports it.
-    records: BTreeMap<NodeId, Offset>,
-}
-
-impl NewDisks {
-    pub(crate) fn replaced(&mut self, node: NodeId) {
-        self.fenced.insert(node, None);
-    }
-
-    /// Whether no process of a broker has been unfenced with its new disks.
-    pub(crate) fn are_unused(&self, node: NodeId) -> bool {
-        self.fenced.contains_key(&node)
-    }
-
-    pub(crate) fn started(&mut self, node: NodeId) {
-        self.unfenced.remove(node);
-    }
-
-    #[inline]
-    pub(crate) fn hear(&mut self, node: NodeId, event: &Event) {
-        if let Event::BrokerEpochReceived { epoch } = *event {
-            self.fenced.entry(node).and_modify(|it| *it = Some(epoch));
-        } else if let Event::BrokerUnfenced { broker, epoch, at, .. } = *event
-            && self.records.get(&broker) < Some(&at)
-        {
-            self.records.insert(broker, at);
-            self.unfenced.remove(broker);
-            // A late heartbeat may unfence the process that had the former disks.
-            if self.fenced.get(&broker) == Some(&Some(epoch)) {
-                self.fenced.remove(&broker);
-                self.unfenced.insert(broker);
-            }
-        }
-    }
-
-    /// The brokers that were unfenced with new disks since the last call, and for which one of the partitions still waits.
-    pub(crate) fn take_passed_over<'a>(
-        &mut self,
-        partitions: impl Iterator<Item = &'a PartitionState>,
-    ) -> NodeSet {
-        let unfenced = std::mem::take(&mut self.unfenced);
-        if unfenced.is_empty() {
-            return unfenced;
-        }
-        partitions
-            .flat_map(|state| unfenced.iter().filter(move |node| NewDisks::waits_for(state, *node)))
-            .collect()
-    }
-
-    /// Whether a partition has no leader, and no other candidate than the replica on `node`.
-    pub(crate) fn waits_for(state: &PartitionState, node: NodeId) -> bool {
-        state.leader.is_none()
-            && state.replicas.contains(&node)
-            && state.isr.iter().chain(state.elr.iter()).all(|it| it == node)
-    }
-
-    /// The excuse for such a partition.
-    pub(crate) fn excuse(scene: Scene<'_>) -> Option<&'static Excuse> {
-        scene.excuse(|it| it.grants(&EXCUSE, true))
-    }
+/// The excuse for a partition that waits for such a broker.
+pub(crate) fn of_new_disks(scene: Scene<'_>) -> Option<&'static Excuse> {
+    scene.excuse(|it| it.grants(&EXCUSE, true))
 }

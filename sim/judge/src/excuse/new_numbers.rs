@@ -55,7 +55,7 @@ pub(crate) struct Renumberings(Vec<Renumbering>);
 
 impl History {
     /// Notes which records get new numbers, and where the new numbers begin in the log.
-    pub(in crate::judge) fn look_for_new_numbers(
+    pub(crate) fn look_for_new_numbers(
         &mut self,
         cluster: &Cluster,
         setup: &JudgeSetup,

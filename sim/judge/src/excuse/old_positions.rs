@@ -21,11 +21,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Partition {
     /// The epoch in which `node` still believes to lead when it begins to lead in `epoch`, if another broker has led in between.
-    pub(in crate::judge) fn epoch_before_missed_leader(
-        &self,
-        node: NodeId,
-        epoch: LeaderEpoch,
-    ) -> Option<LeaderEpoch> {
+    pub(crate) fn epoch_before_missed_leader(&self, node: NodeId, epoch: LeaderEpoch) -> Option<LeaderEpoch> {
         let replica = self.replica(node).filter(|it| it.open && it.role == Some(ReplicaRole::Leader))?;
         let mut between = self.leaderships.iter().filter(|it| replica.epoch < it.epoch && it.epoch < epoch);
         between.any(|it| it.node != node).then_some(replica.epoch)
@@ -33,7 +29,7 @@ impl Partition {
 
     /// Whether such a leader commits records from before its epoch for a follower that has followed another leader since, and
     /// lacks them. Kafka 4.3.1: `Replica.resetReplicaState` forgets positions only if the broker did not lead before.
-    pub(in crate::judge) fn is_committed_by_old_positions(&self, moved: &HighWatermarkAdvance) -> bool {
+    pub(crate) fn is_committed_by_old_positions(&self, moved: &HighWatermarkAdvance) -> bool {
         let Some((by, before)) = self.missed_a_leader else { return false };
         let mut counted = moved.counted.iter().filter_map(|node| self.replica(node));
         (by.node, by.epoch) == (moved.node, moved.epoch)

@@ -20,7 +20,7 @@ const REMEMBERED: usize = 5;
 pub(crate) struct ProducerReloads(Lookup<(TopicPartition, NodeId), Instant>);
 
 impl ProducerReloads {
-    pub(in crate::judge) fn hear(&mut self, at: Instant, node: NodeId, event: &Event) {
+    pub(crate) fn hear(&mut self, at: Instant, node: NodeId, event: &Event) {
         if let Event::Recovered { partition, .. }
         | Event::Truncated { partition, .. }
         | Event::LogPlaced { partition, from: Some(_), .. } = event

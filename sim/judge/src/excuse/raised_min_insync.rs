@@ -18,14 +18,14 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Partition {
     /// Whether the leader commits records that members of the ELR lack, because it did not know yet that
     /// `min.insync.replicas` was raised. Brokers learn settings and the ISR on different ways.
-    pub(in crate::judge) fn is_committed_by_old_minimum(&self, moved: &HighWatermarkAdvance) -> bool {
+    pub(crate) fn is_committed_by_old_minimum(&self, moved: &HighWatermarkAdvance) -> bool {
         let was_raised = self.min_insync() < self.most_insync();
         was_raised && moved.counted.len() < self.most_insync() && self.has_elr()
     }
 
     /// Whether the members of the ELR still lack those records when `leader` begins an epoch. They do if the same broker
     /// goes on leading, for example after a reassignment was cancelled.
-    pub(in crate::judge) fn keeps_old_minimum(&self, leader: NodeId) -> bool {
+    pub(crate) fn keeps_old_minimum(&self, leader: NodeId) -> bool {
         self.moved.as_ref().is_some_and(|moved| moved.node == leader) && self.has_elr()
     }
 

@@ -40,7 +40,7 @@ pub struct RemovedReplicas {
 
 impl RemovedReplicas {
     /// Takes the next state of the partition. Returns whether it elects a broker whose replica was deleted.
-    pub(in crate::judge) fn apply(&mut self, at: Instant, state: &PartitionState) -> bool {
+    pub(crate) fn apply(&mut self, at: Instant, state: &PartitionState) -> bool {
         let elected = state.leader.filter(|leader| self.eligible.contains(*leader));
         let is_removed = |node: &NodeId| self.eligible.contains(*node) || !state.replicas.contains(node);
         self.eligible = state.elr.iter().filter(is_removed).collect();
@@ -53,7 +53,7 @@ impl RemovedReplicas {
 
 impl Partition {
     /// Notes the replicas that a cancellation removes. `replicas` are those after the end of its move.
-    pub(in crate::judge) fn ends_move_with(&mut self, replicas: &[NodeId]) {
+    pub(crate) fn ends_move_with(&mut self, replicas: &[NodeId]) {
         let added = self.moving.iter().flat_map(|it| it.adding.iter());
         self.removed.cancelled = added.filter(|it| !replicas.contains(it)).collect();
     }
@@ -75,7 +75,7 @@ impl Partition {
 }
 
 /// Whether an event leaves a broker in the ELR that has no replica.
-pub(in crate::judge) fn keeps_removed_replica(event: &Event) -> bool {
+pub(crate) fn keeps_removed_replica(event: &Event) -> bool {
     let (Event::LeaderElected { state, .. }
     | Event::IsrShrunk { state, .. }
     | Event::PartitionChanged { state, .. }) = event

@@ -22,7 +22,7 @@ impl Partition {
     }
 
     /// Compares the `replicas` at the end of its move with the request that has replaced the move, if one has.
-    pub(in crate::judge) fn compare_with_request(&mut self, replicas: &[NodeId]) {
+    pub(crate) fn compare_with_request(&mut self, replicas: &[NodeId]) {
         let (Some(asked), Some(moving)) = (self.asked.take(), &self.moving) else { return };
         // A cancellation removes the replicas that were added.
         let gone = moving.removing.minus(&moving.adding);

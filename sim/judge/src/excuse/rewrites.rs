@@ -51,7 +51,7 @@ impl Cluster {
 
     /// Takes an event before the judge applies it.
     #[inline]
-    pub(in crate::judge) fn note_rewrites(&mut self, now: Instant, node: NodeId, event: &Event) {
+    pub(crate) fn note_rewrites(&mut self, now: Instant, node: NodeId, event: &Event) {
         match *event {
             Event::Appended { partition, role: ReplicaRole::Leader, base, end, epoch, .. }
                 if self.writes_unregistered(node, partition) =>
@@ -153,7 +153,7 @@ impl Partition {
     }
 
     /// Whether such a leader had a follower with other records.
-    pub(in crate::judge) fn has_needed_lost_epochs(&self) -> bool {
+    pub(crate) fn has_needed_lost_epochs(&self) -> bool {
         self.restarts.has_needed_lost_epochs
     }
 

@@ -62,7 +62,7 @@ impl Scene<'_> {
 
     /// Whether a record was acknowledged in the former topic of the same name, which is gone: no leader of the new topic
     /// had begun. Before `transaction.version` 2 a transactional producer names only the topic, and not its id.
-    pub(in crate::judge) fn went_to_former_topic(&self, partition: &Partition, sent: &SentRecord) -> bool {
+    pub(crate) fn went_to_former_topic(&self, partition: &Partition, sent: &SentRecord) -> bool {
         self.excuses_offset_in_namesake(partition.id.topic, sent)
             && partition.leaderships.first().is_none_or(|first| first.at > sent.told)
     }

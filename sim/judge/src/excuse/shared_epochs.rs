@@ -39,7 +39,7 @@ pub struct SharedEpochs {
 
 impl SharedEpochs {
     /// Processes an event, before the judge applies it.
-    pub(in crate::judge) fn hear(&mut self, node: NodeId, known: &CoordinatedTransactions, event: &Event) {
+    pub(crate) fn hear(&mut self, node: NodeId, known: &CoordinatedTransactions, event: &Event) {
         match event {
             Event::TransactionStateChanged { transactional_id, state, producer, epoch, .. } => {
                 if decision(*state).is_some()

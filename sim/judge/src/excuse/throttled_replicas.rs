@@ -12,7 +12,7 @@ use crate::judge::scene::Scene;
 use crate::judge::state::Cluster;
 use crate::judge::state::Lookup;
 
-pub(in crate::judge) const EXCUSE: Excuse = Excuse {
+pub(crate) const EXCUSE: Excuse = Excuse {
     name: "throttled_replicas",
     is_bug: false,
     lasts: true,
@@ -29,7 +29,7 @@ const COPY: Duration = Duration::from_secs(30);
 
 impl Cluster {
     /// A replica waits for the quota of replication.
-    pub(in crate::judge) fn holds_back(&mut self, now: Instant, id: TopicPartition, reader: NodeId) {
+    pub(crate) fn holds_back(&mut self, now: Instant, id: TopicPartition, reader: NodeId) {
         self.slow_until.insert(id, now + WINDOWS);
         let leader = self.partition(id).and_then(|it| it.replica(it.truth.as_ref()?.leader?));
         let end = leader.map_or(Offset::ZERO, |it| it.end);
@@ -37,25 +37,19 @@ impl Cluster {
     }
 
     /// A replica appends a batch. Until it has the records that the quota has held back, the quota is why it lags.
-    pub(in crate::judge) fn copies_backlog(
-        &mut self,
-        now: Instant,
-        node: NodeId,
-        id: TopicPartition,
-        base: Offset,
-    ) {
+    pub(crate) fn copies_backlog(&mut self, now: Instant, node: NodeId, id: TopicPartition, base: Offset) {
         if !self.held_back.is_empty() && self.held_back.get(&(node, id)).is_some_and(|end| base < *end) {
             self.slow_until.insert(id, now + WINDOWS);
         }
     }
 
     /// A partition begins to move after the faults.
-    pub(in crate::judge) fn moves_late(&mut self, now: Instant, id: TopicPartition) {
+    pub(crate) fn moves_late(&mut self, now: Instant, id: TopicPartition) {
         self.moving_until.insert(id, now + COPY);
     }
 
     /// Whether a replica has waited for the quota of replication shortly before `at`, or has begun to move after the faults.
-    pub(in crate::judge) fn has_slow_moves(&self, at: Instant) -> bool {
+    pub(crate) fn has_slow_moves(&self, at: Instant) -> bool {
         self.slow_until.values().chain(self.moving_until.values()).any(|until| at < *until)
     }
 }

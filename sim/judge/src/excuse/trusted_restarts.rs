@@ -20,7 +20,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Cluster {
     /// Takes an event of a cluster on ZooKeeper, after the judge has applied it.
-    pub(in crate::judge) fn note_trusted(&mut self, node: NodeId, event: &Event) {
+    pub(crate) fn note_trusted(&mut self, node: NodeId, event: &Event) {
         let (brokers, only): (NodeSet, _) = match event {
             Event::BrokerUnfenced { broker, .. } => ([*broker].into_iter().collect(), None),
             Event::BrokerEpochReceived { .. } => ([node].into_iter().collect(), None),

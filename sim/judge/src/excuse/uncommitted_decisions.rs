@@ -62,7 +62,7 @@ pub(crate) struct UncommittedDecisions {
 impl UncommittedDecisions {
     /// Processes an event, before the judge applies it.
     #[inline]
-    pub(in crate::judge) fn hear(&mut self, cluster: &Cluster, sent: &SentTransactions, event: &Event) {
+    pub(crate) fn hear(&mut self, cluster: &Cluster, sent: &SentTransactions, event: &Event) {
         match *event {
             Event::LeaderStarted { partition, epoch, log_end, .. } => {
                 self.begins(cluster, sent, partition, epoch, log_end);

@@ -30,7 +30,7 @@ impl Cluster {
     /// Whether a restarted coordinator reports a group before its registration. No member can see that state, and the next
     /// coordinator reports what lasts of it, except for a deletion.
     #[inline]
-    pub(in crate::judge) fn is_unseen_group_state(&self, node: NodeId, event: &Event) -> bool {
+    pub(crate) fn is_unseen_group_state(&self, node: NodeId, event: &Event) -> bool {
         match event {
             Event::GroupStateChanged { state: GroupState::Dead, .. } => false,
             Event::GroupStateChanged { .. } | Event::MemberReconciled { .. } => self
@@ -52,7 +52,7 @@ impl Cluster {
 impl Scene<'_> {
     /// Whether a former leader has noted its epoch at the end of a shortened log, and then copied an older epoch there, or
     /// behind its own records. The cache starts that one anew. The check names the offset only in these cases.
-    pub(in crate::judge) fn excuses_epoch_start(&self, violation: &Violation) -> bool {
+    pub(crate) fn excuses_epoch_start(&self, violation: &Violation) -> bool {
         if violation.detail == EPOCHS_GO_BACK {
             let place = violation.partition.and_then(|id| self.cluster.partition(id)).zip(violation.offset);
             return !self.setup.demands(violation.check)

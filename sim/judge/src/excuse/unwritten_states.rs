@@ -15,7 +15,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 impl Cluster {
     /// Whether a running broker has not applied the first change of `transaction.version` yet.
-    pub(in crate::judge) fn has_broker_at_first_level(&self) -> bool {
+    pub(crate) fn has_broker_at_first_level(&self) -> bool {
         let changed = self.transactions.first_level_change;
         changed.is_some_and(|at| self.brokers().any(|(_, it)| it.process.alive && it.process.applied <= at))
     }

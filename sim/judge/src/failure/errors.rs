@@ -29,7 +29,7 @@ pub struct PrintedError {
 
 impl FailureReader {
     /// The errors in the output of one process, in their order.
-    pub(crate) fn errors(&self, lines: &[PrintedLine]) -> Vec<PrintedError> {
+    pub fn errors(&self, lines: &[PrintedLine]) -> Vec<PrintedError> {
         let traces = stack::traces(&lines.iter().map(|it| it.text.as_str()).collect::<Vec<_>>());
         let headers: BTreeSet<String> =
             traces.iter().rev().take(20).flat_map(|it| &it.chain).map(ToString::to_string).collect();
@@ -48,7 +48,7 @@ impl FailureReader {
     }
 
     /// A line as a report shows it: only the message of a JSON log, and not too long.
-    pub(crate) fn shown(&self, line: &str) -> String {
+    pub fn shown(&self, line: &str) -> String {
         let message = json_message(line);
         let text = printable(message.as_deref().unwrap_or(line.trim()));
         if text.chars().count() > LONGEST { format!("{text:.LONGEST$}…") } else { text.into() }

@@ -9,7 +9,7 @@
 //! - `source`: finds statements and format strings in the user's source files.
 //! - `errors`: the errors in a program's output, for its report.
 
-pub(crate) mod output;
+pub mod output;
 mod stack;
 mod message;
 mod error_code;
@@ -133,7 +133,7 @@ impl Violation {
     }
 
     /// `words` name the failure. `rest` is what else identifies it.
-    pub(crate) fn identified(mut self, words: &str, rest: &str, former_detail: String) -> Violation {
+    pub fn identified(mut self, words: &str, rest: &str, former_detail: String) -> Violation {
         let is_whole = rest.is_empty() && name_words(words).eq(words.split_whitespace());
         let hash = (!is_whole).then(|| six_digits(&format!("{words}\n{rest}")));
         self.evidence.failure =
@@ -161,7 +161,7 @@ impl Violation {
 
 /// The end of a process whose status is not 0.
 #[derive(Clone, Copy)]
-pub(crate) struct ProcessExit<'a> {
+pub struct ProcessExit<'a> {
     /// The name of the node.
     pub name: &'a str,
     pub status: i32,
@@ -217,7 +217,7 @@ impl ProcessExit<'_> {
 }
 
 /// Makes the violations of programs. It reads source files only after a failure.
-pub(crate) struct FailureReader {
+pub struct FailureReader {
     sources: SourceFiles,
     /// The result of `without_data` by the words of a message. A program may print one failure many times.
     messages: BTreeMap<Vec<String>, (String, bool)>,

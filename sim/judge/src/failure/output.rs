@@ -19,7 +19,7 @@ const KEPT: usize = 5_000;
 const KEPT_PROCESSES: usize = 16;
 const SIGKILL: i32 = 9;
 
-pub(crate) struct PrintedLine {
+pub struct PrintedLine {
     pub at: Instant,
     pub text: String,
 }
@@ -53,7 +53,7 @@ pub struct ProcessRecord {
 }
 
 #[derive(Default)]
-pub(crate) struct ProgramOutput {
+pub struct ProgramOutput {
     /// The processes of each program with their last lines, without empty ones.
     processes: BTreeMap<NodeId, Vec<(ProcessRecord, Vec<PrintedLine>)>>,
     /// When each program has passed its probe.

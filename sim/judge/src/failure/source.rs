@@ -24,15 +24,15 @@ const LARGEST_FILE: u64 = 512 << 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProgramContext {
     /// The scenario's folder. `None` without programs.
-    pub(crate) folder: Option<PathBuf>,
+    pub folder: Option<PathBuf>,
     /// The name of each instance of a program, with the name of that program.
-    pub(crate) services: Vec<(String, String)>,
+    pub services: Vec<(String, String)>,
     /// The git repository around that folder.
-    pub(crate) repository: Option<PathBuf>,
+    pub repository: Option<PathBuf>,
     /// The words of all commands. A word may be a script, or the name of one.
-    pub(crate) commands: Vec<String>,
+    pub commands: Vec<String>,
     /// A failure has the same identity for all their values.
-    pub(crate) secrets: Secrets,
+    pub secrets: Secrets,
 }
 
 struct SourceFile {

@@ -8,6 +8,7 @@ use trial_model::{
 
 use super::{History, SendOutcome, SentRecord};
 use crate::judge::state::Lookup;
+pub use crate::trace::NAMED;
 
 /// The value of a record, such as `p1/000042`: the text before the slash, and the number behind it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -55,10 +56,6 @@ impl RecordIndex {
     }
 }
 
-/// The name and the number of a record stand in its first bytes. A client's name has up to 60 characters, and its process
-/// a number.
-pub(crate) const NAMED: usize = 96;
-
 impl History {
     /// A value as text, without its padding: `"p1/001226"`. `…` marks one that goes on.
     pub fn show(&self, value: Value) -> String {
@@ -75,7 +72,7 @@ impl History {
     }
 
     /// The record with this payload. All topics are searched.
-    pub(in crate::judge) fn find(&self, payload: &Payload) -> Option<u32> {
+    pub fn find(&self, payload: &Payload) -> Option<u32> {
         let (prefix, width, number) = History::split(payload);
         let kinds = self.by_value.get(*self.by_prefix.get(prefix)? as usize)?;
         kinds.iter().filter(|(_, of, _)| *of == width).find_map(|(.., records)| records.get(number))
@@ -142,7 +139,7 @@ impl History {
     }
 
     /// The index of the record to which the client gave this number.
-    pub(in crate::judge) fn index_of(&self, node: NodeId, tag: RecordTag) -> Option<u32> {
+    pub fn index_of(&self, node: NodeId, tag: RecordTag) -> Option<u32> {
         self.tagged(node, tag.0)
     }
 

@@ -147,7 +147,7 @@ struct Forwarded {
 
 /// What readers report and the history does not keep.
 #[derive(Debug, Default)]
-pub(crate) struct Reading {
+pub struct Reading {
     readers: Vec<Consumers>,
     /// The reading processes, by the number of the client.
     members: Vec<Option<Member>>,
@@ -157,7 +157,7 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
-    pub(crate) fn new(setup: &JudgeSetup) -> Reading {
+    pub fn new(setup: &JudgeSetup) -> Reading {
         let mut reading = Reading::default();
         let reads = |client: &&ClientInfo| {
             client.kind == ClientKind::Consumer && !client.auditor && client.node != MIRROR
@@ -190,7 +190,7 @@ impl Reading {
     }
 
     /// Takes an event of a client, after the history.
-    pub(crate) fn event(&mut self, now: Instant, node: NodeId, event: &Event, history: &History) {
+    pub fn event(&mut self, now: Instant, node: NodeId, event: &Event, history: &History) {
         let Some(Some(member)) = self.members.get_mut(node.nth() as usize) else { return };
         let reader = &mut self.readers[member.reader];
         match event {
@@ -271,7 +271,7 @@ impl Reading {
     }
 
     /// A process has ended. What it had not processed yet is read again.
-    pub(crate) fn stopped(&mut self, node: NodeId) {
+    pub fn stopped(&mut self, node: NodeId) {
         let Some(Some(member)) = self.members.get_mut(node.nth() as usize) else { return };
         member.given.iter_mut().for_each(Vec::clear);
         let reader = &mut self.readers[member.reader];

@@ -36,7 +36,7 @@ pub enum ConsumedState {
 
 /// What tells that a reader has processed a record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum ReaderKind {
+pub enum ReaderKind {
     /// Its application says so.
     #[default]
     BuiltIn,
@@ -50,7 +50,7 @@ pub(crate) enum ReaderKind {
 
 /// How far a reader has come in a partition.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ReadPosition {
+pub struct ReadPosition {
     /// Its first position.
     pub(crate) began: Offset,
     /// Records before `began` are due if they were sent after this. All are due if it asked for the earliest offset.
@@ -61,50 +61,50 @@ pub(crate) struct ReadPosition {
 
 /// What a reader has done with a record.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Handling {
+pub struct Handling {
     /// When it first processed the record. For a program, when it first got it.
-    pub(crate) at: Instant,
+    pub at: Instant,
     /// When a program's group first committed the record. Zero for all other records.
     pub(crate) committed_at: Instant,
     /// How often it has processed the record.
-    pub(crate) times: u16,
+    pub times: u16,
     /// How often a program or a share group has got the record.
-    pub(crate) deliveries: u16,
+    pub deliveries: u16,
     pub(crate) is_archived: bool,
     /// A program fetched it without a commit, and the next process began after it. It may not have been processed.
-    pub(crate) is_in_doubt: bool,
+    pub is_in_doubt: bool,
 }
 
 /// How far a reader has come.
 #[derive(Debug, Default)]
-pub(crate) struct Reader {
-    pub(crate) name: String,
-    pub(crate) kind: ReaderKind,
-    pub(crate) group: Option<GroupId>,
-    pub(crate) nodes: Vec<NodeId>,
+pub struct Reader {
+    pub name: String,
+    pub kind: ReaderKind,
+    pub group: Option<GroupId>,
+    pub nodes: Vec<NodeId>,
     /// When it began to read. `None` if it never did.
-    pub(crate) since: Option<Instant>,
+    pub since: Option<Instant>,
     /// By the partition's index in the history. `None` if it does not read the partition.
-    pub(crate) positions: Vec<Option<ReadPosition>>,
+    pub positions: Vec<Option<ReadPosition>>,
     /// By the record's index in the history.
-    pub(crate) handled: Vec<Handling>,
+    pub handled: Vec<Handling>,
     /// What its application has skipped by a seek.
-    pub(crate) jumped: Vec<(u32, Range<Offset>)>,
+    pub jumped: Vec<(u32, Range<Offset>)>,
     /// Whether records were deleted before its first position, which was both the earliest and the latest offset.
-    pub(crate) has_unknown_start: bool,
+    pub has_unknown_start: bool,
     /// How soon it should commit a record.
-    pub(crate) commit_time: Option<Duration>,
+    pub commit_time: Option<Duration>,
     /// Records that were sent later are not due.
-    pub(crate) due_until: Option<Instant>,
+    pub due_until: Option<Instant>,
 }
 
 /// The entry of a record for a reader.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ConsumedRecord {
+pub struct ConsumedRecord {
     /// Its index in the history.
-    pub(crate) record: u32,
-    pub(crate) state: ConsumedState,
-    pub(crate) handling: Handling,
+    pub record: u32,
+    pub state: ConsumedState,
+    pub handling: Handling,
     /// Its end-to-end latency. A pending record has its latency so far.
     pub(crate) latency: Option<(Instant, Instant)>,
 }
@@ -121,7 +121,7 @@ pub(super) fn due_from(scene: Scene<'_>, partition: &Partition, since: Option<In
 
 impl Ledger<'_> {
     /// The entries of all records in the partitions that a reader reads, and of all that it has processed.
-    pub(crate) fn consumed(&self, reader: &Reader) -> impl Iterator<Item = ConsumedRecord> {
+    pub fn consumed(&self, reader: &Reader) -> impl Iterator<Item = ConsumedRecord> {
         let records = self.scene.history.records.iter().zip(&reader.handled).zip(0..);
         let counts_from = self.latency_counts_from(reader);
         records.filter_map(move |((sent, &handling), record)| {

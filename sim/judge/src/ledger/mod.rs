@@ -16,7 +16,7 @@ mod shares;
 use trial_model::{time::Instant, units::Offset};
 
 use self::built_in::Origins;
-pub(crate) use self::{
+pub use self::{
     built_in::Reading,
     consumed::{ConsumedRecord, Reader, ReaderKind},
     produced::{ProducedRecord, Sending, UnplacedRecord, was_aborted},
@@ -25,9 +25,9 @@ pub use self::{consumed::ConsumedState, produced::ProducedState};
 use super::{history::SentRecord, scene::Scene};
 
 /// The states of all records at one moment. Lists by record have the order of the history.
-pub(crate) struct Ledger<'a> {
-    pub(crate) scene: Scene<'a>,
-    pub(crate) produced: Vec<ProducedRecord>,
+pub struct Ledger<'a> {
+    pub scene: Scene<'a>,
+    pub produced: Vec<ProducedRecord>,
     /// The records that never got a partition. The history does not have them.
     pub(crate) unplaced: Vec<UnplacedRecord>,
     pub(crate) origins: Origins<'a>,
@@ -75,7 +75,7 @@ impl<'a> Ledger<'a> {
     /// Whether a program has yet to finish with a record that was sent until `sent_until`: to read it, to commit it, or to
     /// get it acknowledged.
     #[allow(dead_code, reason = "only programs need it, and not every system has them")]
-    pub(crate) fn has_work_for_programs(&self, sent_until: Instant) -> bool {
+    pub fn has_work_for_programs(&self, sent_until: Instant) -> bool {
         let history = self.scene.history;
         let may_be_retried = |sent: &SentRecord| {
             let response = history.wire.record(sent.node, sent.nth).map(|it| it.response);
@@ -97,7 +97,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// All readers. Each is made when it is asked for, because it has an entry for every record.
-    pub(crate) fn readers(&self) -> impl Iterator<Item = Reader> {
+    pub fn readers(&self) -> impl Iterator<Item = Reader> {
         self.built_in_readers().chain(self.program_readers()).chain(self.share_groups())
     }
 }

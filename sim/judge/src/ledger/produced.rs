@@ -44,10 +44,10 @@ pub enum ProducedState {
 
 /// The entry of a record.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ProducedRecord {
+pub struct ProducedRecord {
     pub(crate) state: ProducedState,
     /// Its offset, by the acknowledgement or by the audit.
-    pub(crate) offset: Option<Offset>,
+    pub offset: Option<Offset>,
     /// Whether the audit has read it.
     pub(crate) is_audited: bool,
     /// Whether every reader can get it: it belongs to no transaction, or to a committed one.
@@ -62,7 +62,7 @@ pub(crate) struct ProducedRecord {
 
 /// A record that was rejected before it had a partition, or whose `send` never returned.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct UnplacedRecord {
+pub struct UnplacedRecord {
     pub(crate) node: NodeId,
     pub(crate) state: ProducedState,
     pub(crate) from: Instant,
@@ -89,7 +89,7 @@ impl ProducedState {
 
 /// What built-in producers report and the history does not keep.
 #[derive(Debug, Default)]
-pub(crate) struct Sending {
+pub struct Sending {
     /// Records whose `send` blocks, and since when.
     blocked: Lookup<(NodeId, RecordTag), Instant>,
     /// Records whose `send` has blocked, by their index in the history, and since when. In the order of the history.
@@ -104,7 +104,7 @@ impl Sending {
     }
 
     /// Takes an event of a client, after the history.
-    pub(crate) fn event(&mut self, now: Instant, node: NodeId, event: &Event, history: &History) {
+    pub fn event(&mut self, now: Instant, node: NodeId, event: &Event, history: &History) {
         match event {
             Event::RecordSent { tag, .. } if !self.blocked.is_empty() => {
                 self.asked.extend(history.latest.record.zip(self.blocked.remove(&(node, *tag))));
@@ -118,7 +118,7 @@ impl Sending {
     }
 
     /// The process of a client has ended.
-    pub(crate) fn stopped(&mut self, until: Instant, node: NodeId) {
+    pub fn stopped(&mut self, until: Instant, node: NodeId) {
         let state = ProducedState::Abandoned;
         let own = self.blocked.extract_if(|(of, _), _| *of == node);
         self.unplaced.extend(own.map(|(_, from)| UnplacedRecord { node, state, from, until }));
@@ -333,7 +333,7 @@ fn is_gone(scene: Scene<'_>, sent: &SentRecord) -> bool {
 }
 
 /// Whether the log says that the transaction of a record at this offset was aborted.
-pub(crate) fn was_aborted(scene: Scene<'_>, sent: &SentRecord, offset: Option<Offset>) -> bool {
+pub fn was_aborted(scene: Scene<'_>, sent: &SentRecord, offset: Option<Offset>) -> bool {
     if sent.transaction.is_none() && !scene.history.programs.has(sent.node) {
         return false;
     }

@@ -6,7 +6,7 @@
 pub(crate) mod control_plane;
 mod in_flight;
 #[cfg(test)]
-pub(crate) mod testing;
+pub mod testing;
 
 use std::{mem, time::Duration};
 
@@ -137,7 +137,7 @@ impl Breach {
         Breach { group: Some(group.clone()), ..self }
     }
 
-    pub(crate) fn report(self, node: NodeId, group: Option<GroupId>, found: &mut Found) {
+    pub fn report(self, node: NodeId, group: Option<GroupId>, found: &mut Found) {
         let Breach { finding, detail, what, but, partition, group: named } = self;
         let group = named.or(group);
         found.report(finding.check(), |n| {

@@ -1,17 +1,15 @@
 //! Are enough HTTP requests served while faults happen?
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use trial_model::{event::EventNames, units::Ratio};
 
 use super::{Outcome, Requirement, declare};
+use crate::scenario::require::AvailabilityLimit;
 use crate::{
     judge::{
         findings::Finding,
         found::{Label, Violation},
         served::{RequestTotals, percent},
     },
-    scenario::values::Chance,
     words::grouped,
 };
 
@@ -21,17 +19,6 @@ declare! {
     needs [ProgramWork];
     leads_to [];
     finds TooFewRequestsServed "too few requests are served";
-}
-
-/// The share of requests that must be served.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct AvailabilityLimit {
-    /// The name of an `http_client`. Default: each of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client: Option<String>,
-    /// The least share of its requests in the chaos phase that are accepted or rejected, such as `"99%"`.
-    pub min: Chance,
 }
 
 /// Requests fail during most faults, so no share is usual.

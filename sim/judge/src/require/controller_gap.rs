@@ -2,17 +2,15 @@
 
 use std::time::Duration;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
 use super::{Outcome, Requirement, declare};
+use crate::scenario::require::GapLimit;
 use crate::{
     judge::{
         findings::Finding,
         found::{Label, Violation},
     },
-    scenario::values::Span,
     words::brief,
 };
 
@@ -25,15 +23,6 @@ declare! {
 
 /// A longer gap stands against a pass. With Kafka's timeouts, a controller on ZooKeeper is replaced within 20 seconds.
 const LONG: Duration = Duration::from_secs(30);
-
-/// How long the cluster may be without a controller.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct GapLimit {
-    /// The longest time without a controller, such as `"30s"`. The first election does not count.
-    #[serde(alias = "max")]
-    pub longest: Span,
-}
 
 pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     longer_than(LONG, run, "")

@@ -1,10 +1,9 @@
 //! Do consumer groups keep up with the producers?
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
 use super::{LimitedLatencies, Outcome, Requirement, SLOW, about, absent, declare};
+use crate::scenario::require::LagLimits;
 use crate::{
     judge::{
         findings::Finding,
@@ -23,41 +22,6 @@ declare! {
     leads_to [];
     finds GroupLags "a group is behind";
     finds NoGroupForLag "a required group never reads";
-}
-
-/// How far groups may be behind. At least one limit is needed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LagLimits {
-    /// The consumer group, or the name of a consumer without a group. Default: each of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub group: Option<String>,
-    /// How many records may be left at the end of the run, such as `0`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max_records")]
-    pub at_most: Option<u64>,
-    /// Half of the records are processed within this time after they were sent, such as `"100ms"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "p50")]
-    pub median: Option<Span>,
-    /// 99 % of the records are processed within this time, such as `"5s"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub p99: Option<Span>,
-    /// Every record is processed within this time, such as `"30s"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max")]
-    pub longest: Option<Span>,
-}
-
-impl LagLimits {
-    /// The first percentile above its limit: its name, its nanoseconds and the limit.
-    pub(crate) fn exceeded_by(&self, waits: Waits) -> Option<(&'static str, u64, Span)> {
-        let compared = [
-            ("p50", waits.median, self.median),
-            ("p99", waits.p99, self.p99),
-            ("max", waits.longest, self.longest),
-        ];
-        compared.into_iter().find_map(|(what, took, limit)| {
-            limit.filter(|limit| took > limit.nanos()).map(|limit| (what, took, limit))
-        })
-    }
 }
 
 /// Whether records are left, or half of them were processed late.
@@ -113,7 +77,7 @@ fn overtaken(limits: &LagLimits, run: Outcome<'_>) -> Option<Violation> {
         let latencies = run.ledger.consumed(&reader).filter_map(|it| it.latency);
         let latencies = latencies.map(|(from, until)| until.0.saturating_sub(from.0));
         let waits = Waits::of(latencies.chain((0..*deleted).map(|_| u64::MAX)).collect())?;
-        let limit = match (limits.at_most.filter(|most| lag + deleted > *most), limits.exceeded_by(waits)) {
+        let limit = match (limits.at_most.filter(|most| lag + deleted > *most), exceeded_by(limits, waits)) {
             (Some(most), _) => format!("it ends {} behind (limit {})", records(lag + deleted), grouped(most)),
             (None, Some((what, _, limit))) => {
                 format!("its {what} end-to-end latency is too high {}", super::limit_note(limit))
@@ -144,7 +108,7 @@ fn compare(
     run.clients.groups.iter().zip(run.examples).filter(|it| is_meant(it.0, it.1)).find_map(
         |(total, examples)| {
             let left = limits.at_most.filter(|most| total.lag > *most);
-            let late = total.waits.and_then(|waits| limits.exceeded_by(waits));
+            let late = total.waits.and_then(|waits| exceeded_by(limits, waits));
             let GroupTotal { group, processed, lag, .. } = total;
             let headline = match (left, late) {
                 (Some(_), _) if never_commits(total, examples) => {
@@ -179,4 +143,16 @@ fn compare(
             Some(about(violation.naming(members), run, examples.slowest))
         },
     )
+}
+
+/// The first percentile above its limit: its name, its nanoseconds and the limit.
+pub(crate) fn exceeded_by(limits: &LagLimits, waits: Waits) -> Option<(&'static str, u64, Span)> {
+    let compared = [
+        ("p50", waits.median, limits.median),
+        ("p99", waits.p99, limits.p99),
+        ("max", waits.longest, limits.longest),
+    ];
+    compared.into_iter().find_map(|(what, took, limit)| {
+        limit.filter(|limit| took > limit.nanos()).map(|limit| (what, took, limit))
+    })
 }

@@ -8,9 +8,9 @@ use crate::{judge::totals::Waits, scenario::values::Span};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Delay {
     /// How many records it can hit.
-    pub(crate) records: usize,
+    pub records: usize,
     /// How long it can hold each of them.
-    pub(crate) by: Duration,
+    pub by: Duration,
 }
 
 impl Delay {

@@ -4,7 +4,8 @@
 //! judge looks at the others, too, with limits that suit most systems. What it finds there fails no run, but the report
 //! tells it.
 //!
-//! To add a requirement, write its file in this folder, declare it, and add a row to the list below.
+//! To add a requirement, write its file in this folder, declare it, and add a row to the list below for its variant of [`Requirement`].
+//!
 //! Its witness in `scenarios/gate/` shows that it can fail.
 
 mod across;
@@ -27,17 +28,14 @@ mod wait;
 
 use std::time::Duration;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
 pub(crate) use self::{
     across::across_clusters,
+    lag::exceeded_by,
     limited::{Delay, LimitedLatencies},
     no_failed_steps::FailedCall,
 };
-pub use self::{availability::AvailabilityLimit, time_to_recover::RecoveryLimit};
-pub use self::{controller_gap::GapLimit, lag::LagLimits, wait::WaitLimits};
 use crate::judge::{
     client::{self, ClientFinding, commits::Commits},
     excuse::Excused,
@@ -48,49 +46,42 @@ use crate::judge::{
     totals::{Accounts, ClientTotals, Examples},
     undecided::undecided,
 };
-use crate::{
-    scenario::{
-        Scenario,
-        values::{ExcuseName, Span},
-    },
-    trace::world_event::Phase,
-};
+pub use crate::scenario::require::Requirement;
+use crate::{scenario::values::Span, trace::world_event::Phase};
 
 /// What a requirement can see: the whole run, and what its clients got.
 #[derive(Clone, Copy)]
-pub(crate) struct Outcome<'a> {
+pub struct Outcome<'a> {
     /// The end of the run.
-    pub(crate) scene: Scene<'a>,
+    pub scene: Scene<'a>,
     /// What the clients got.
-    pub(crate) clients: &'a ClientTotals,
+    pub clients: &'a ClientTotals,
     /// For each group of the totals, the first record of each kind.
     pub(crate) examples: &'a [Examples],
     /// What the totals are made of.
-    pub(crate) accounts: &'a Accounts,
+    pub accounts: &'a Accounts,
     /// The state of every record.
-    pub(crate) ledger: &'a Ledger<'a>,
+    pub ledger: &'a Ledger<'a>,
     /// The violations that excuses have covered.
-    pub(crate) excused: &'a [Excused],
+    pub excused: &'a [Excused],
     /// What the clients of programs did wrong.
-    pub(crate) findings: &'a [ClientFinding],
+    pub findings: &'a [ClientFinding],
     /// When they have committed.
-    pub(crate) commits: &'a Commits,
+    pub commits: &'a Commits,
+}
+
+/// What the judge knows of a requirement.
+pub trait Required {
+    /// Its name and what it demands.
+    fn info(&self) -> CheckInfo;
 }
 
 /// A requirement, as lists show it.
 macro_rules! requirements {
     (
-        $($(#[$about:meta])* $module:ident $name:ident $(($limits:ident))?;)*
-        @client $($(#[$rule_about:meta])* $rule:ident $rule_name:ident;)*
+        $($module:ident $name:ident;)*
+        @client $($rule:ident $rule_name:ident;)*
     ) => {
-        /// Something that the user's system needs, whatever Kafka promises.
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-        #[serde(rename_all = "snake_case")]
-        pub enum Requirement {
-            $($(#[$about])* $name $(($limits))?,)*
-            $($(#[$rule_about])* $rule_name,)*
-        }
-
         /// Every requirement.
         pub const REQUIREMENTS: &[CheckInfo] = &[$($module::INFO,)* $(client::$rule::INFO,)*];
         pub(crate) const DECLARED: &[Declared] = &[$($module::DECLARED,)* $(client::$rule::DECLARED,)*];
@@ -101,9 +92,8 @@ macro_rules! requirements {
         pub(super) const CLIENT_RULES: &[(Declared, NewRule)] =
             &[$((client::$rule::DECLARED, || Box::new(client::$rule::Watch::default())),)*];
 
-        impl Requirement {
-            /// Its name and what it demands.
-            pub const fn info(&self) -> CheckInfo {
+        impl Required for Requirement {
+            fn info(&self) -> CheckInfo {
                 match self {
                     $(Requirement::$name { .. } => $module::INFO,)*
                     $(Requirement::$rule_name => client::$rule::INFO,)*
@@ -137,54 +127,29 @@ macro_rules! requirements {
 }
 
 requirements! {
-    /// No acknowledged record is lost.
     no_loss NoLoss;
-    /// No known bug of Kafka 4.3.1 breaks a promise.
     no_kafka_bugs NoKafkaBugs;
-    /// No group processes a record twice, or one of an aborted transaction.
-    #[serde(alias = "no_duplicate_processing")]
     no_repeats NoRepeats;
-    /// Every group processes each record: none is deleted unread.
     no_gaps NoGaps;
-    /// Limits for produce latency, such as `{ "client": "shop", "p99": "500ms" }`.
-    #[serde(alias = "produce_latency")]
-    wait Wait(WaitLimits);
-    /// Groups keep up with the producers, such as `{ "group": "billing", "max_records": 0 }`.
-    lag Lag(LagLimits);
-    /// The cluster is not without a controller for long, such as `{ "max": "30s" }`.
-    controller_gap ControllerGap(GapLimit);
-    /// Enough HTTP requests are served while faults happen, such as `{ "min": "99%" }`.
-    availability Availability(AvailabilityLimit);
-    /// HTTP requests stop failing soon after a fault has ended, such as `{ "max": "30s" }`.
-    time_to_recover TimeToRecover(RecoveryLimit);
-    /// Every step of an operator succeeds.
+    wait Wait;
+    lag Lag;
+    controller_gap ControllerGap;
+    availability Availability;
+    time_to_recover TimeToRecover;
     no_failed_steps NoFailedSteps;
-    /// No container of a pod fails three times in a row.
     no_crash_loop NoCrashLoop;
-    /// No program uses an address, a file or a system call that the simulation refuses.
     no_refusals NoRefusals;
-    /// Your programs never commit a smaller offset than their group has.
     no_rewinds NoRewinds;
-    /// No check needs this excuse, such as `"lost_markers"`, or with `"all"` any excuse.
-    no_excuse NoExcuse(ExcuseName);
-    /// The Kafka clients of your programs do nothing wrong on the wire: all of the following.
+    no_excuse NoExcuse;
     no_client_findings NoClientFindings;
     @client
-    /// No program stalls although it has records and a leader.
     no_stalls NoStalls;
-    /// No program keeps trying a dead or former leader or coordinator.
     no_stale_brokers NoStaleBrokers;
-    /// No program moves its position past records that it never fetches.
     no_skipped_offsets NoSkippedOffsets;
-    /// No program commits records that it has not fetched.
     no_unfetched_commits NoUnfetchedCommits;
-    /// No program commits a partition that it has lost to another member.
     no_zombie_commits NoZombieCommits;
-    /// No program reuses a sequence number for other records.
     no_sequence_reuse NoSequenceReuse;
-    /// No program retries without backoff.
     no_busy_retries NoBusyRetries;
-    /// No program stops its heartbeats while it is a member of a group.
     no_missed_heartbeats NoMissedHeartbeats;
 }
 
@@ -197,28 +162,17 @@ fn of_client(rule: Declared, run: Outcome<'_>) -> Option<Violation> {
     )
 }
 
-impl Requirement {
-    /// Whether it can limit a latency.
-    pub(crate) fn limits_latency(&self) -> bool {
-        matches!(self, Requirement::Wait(_) | Requirement::Lag(_))
-    }
-
-    /// The latencies that it limits.
-    pub(crate) fn limited_latencies(&self, run: Outcome<'_>) -> Vec<LimitedLatencies> {
-        match self {
-            Requirement::Wait(limits) => wait::limited_latencies(limits, run),
-            Requirement::Lag(limits) => lag::limited_latencies(limits, run),
-            _ => Vec::new(),
-        }
-    }
+/// Whether a requirement can limit a latency.
+pub(crate) fn limits_latency(requirement: &Requirement) -> bool {
+    matches!(requirement, Requirement::Wait(_) | Requirement::Lag(_))
 }
 
-impl Scenario {
-    /// Adds a requirement, unless the scenario has it.
-    pub fn require_once(&mut self, requirement: Requirement) {
-        if !self.require.contains(&requirement) {
-            self.require.push(requirement);
-        }
+/// The latencies that a requirement limits.
+pub(crate) fn limited_latencies(requirement: &Requirement, run: Outcome<'_>) -> Vec<LimitedLatencies> {
+    match requirement {
+        Requirement::Wait(limits) => wait::limited_latencies(limits, run),
+        Requirement::Lag(limits) => lag::limited_latencies(limits, run),
+        _ => Vec::new(),
     }
 }
 

@@ -21,7 +21,7 @@ declare! {
 
 pub(super) fn look(required: &Requirement, run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let Requirement::NoExcuse(name) = required else { return None };
-    worst(run.excused.iter().filter(|it| name.means(it.excuse))).map(violation)
+    worst(run.excused.iter().filter(|it| name.means(it.excuse.name))).map(violation)
 }
 
 /// [`beside`] says what stands against a pass.
@@ -31,7 +31,7 @@ pub(super) fn usual(_: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
 
 /// What an excuse adds to the `others` that stand against a pass. These tell lost and repeated records already, but not that
 /// something never ends, or that a transaction is not atomic.
-pub(in crate::judge) fn beside(others: &[Violation], excused: &[Excused]) -> Option<Violation> {
+pub(crate) fn beside(others: &[Violation], excused: &[Excused]) -> Option<Violation> {
     let is_told = others.iter().any(|it| it.check == no_kafka_bugs::INFO.name);
     worst(excused.iter())
         .filter(|it| others.is_empty() || is_given_up(it) || !is_told && never_ends(it))

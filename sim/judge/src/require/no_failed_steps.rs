@@ -9,8 +9,8 @@ use crate::{
         found::{Label, Violation},
         setup::ClientKind,
     },
+    scenario::own_nodes::{BuiltInClients, MIRROR},
     words::{brief, grouped},
-    world::director::workload::{BuiltInClients, MIRROR},
 };
 
 declare! {

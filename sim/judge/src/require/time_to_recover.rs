@@ -1,7 +1,5 @@
 //! Do HTTP requests go on failing for long after a fault has ended?
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
 use super::{Outcome, Requirement, declare, limit_note};
@@ -11,7 +9,6 @@ use crate::{
         found::{Label, Violation},
         served::RecoveryTime,
     },
-    scenario::values::Span,
     words::{brief, moment},
 };
 
@@ -21,24 +18,6 @@ declare! {
     needs [ProgramWork];
     leads_to [];
     finds RecoversTooSlowly "a service recovers too slowly";
-}
-
-/// How long a service may take to recover.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RecoveryLimit {
-    /// The name of an `http_client`. Default: each of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client: Option<String>,
-    /// For how long requests may fail after the last active fault has ended, such as `"30s"`.
-    pub max: Span,
-}
-
-impl RecoveryLimit {
-    /// Whether it is about the `http_client` with this name.
-    pub fn applies_to(&self, client: &str) -> bool {
-        self.client.as_ref().is_none_or(|name| name == client)
-    }
 }
 
 /// `services_recover` has the usual limit.

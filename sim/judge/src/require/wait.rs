@@ -1,10 +1,9 @@
 //! Do acknowledgements come in time?
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use trial_model::event::EventNames;
 
 use super::{LimitedLatencies, Outcome, Requirement, SLOW, about, declare};
+use crate::scenario::require::WaitLimits;
 use crate::{
     judge::{
         findings::Finding,
@@ -23,24 +22,6 @@ declare! {
     leads_to [];
     finds AcknowledgementsTooLate "acknowledgements come too late";
     finds NoAcknowledgementAwaited "a required producer awaits no acknowledgement";
-}
-
-/// How long acknowledgements may take, over the whole run. At least one limit is needed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct WaitLimits {
-    /// The producer, by its name in `workload`. Default: each of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client: Option<String>,
-    /// Half of the records are acknowledged within this time, such as `"20ms"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "p50")]
-    pub median: Option<Span>,
-    /// 99 % of the records are acknowledged within this time, such as `"500ms"`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub p99: Option<Span>,
-    /// Every record is acknowledged within this time, such as `"5s"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max")]
-    pub longest: Option<Span>,
 }
 
 /// Whether half of the records of a producer waited for long, more than one in a hundred was refused, or some are stalled.

@@ -10,7 +10,7 @@ use trial_model::{
 use crate::{judge::setup::JudgeSetup, trace::world_event::WorldEvent};
 
 #[derive(Default)]
-pub(crate) struct Clocks {
+pub struct Clocks {
     /// How far `clock_jump` has moved each clock, in nanoseconds. Tokens expire by these clocks.
     pub(crate) jumped: BTreeMap<NodeId, i64>,
     /// The id and the nodes of each active `clock_offset`.

@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::Partition;
-use crate::{judge::excuse::DamagedEpochs, scenario::damage::Damage, world::disk::DamageDone};
+use crate::{judge::excuse::DamagedEpochs, scenario::damage::Damage, trace::stored::DamageDone};
 
 /// Records that a replica no longer has, or cannot return, because a file of its log was damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl Partition {
 
     /// Whether a missing byte has made the log on `node` end at the base of its last segment, and it is still shorter than
     /// before. The index keeps its entries, so the append that needs the next entry fails.
-    pub(in crate::judge) fn has_stale_index(&self, node: NodeId) -> bool {
+    pub(crate) fn has_stale_index(&self, node: NodeId) -> bool {
         self.short_segments.iter().any(|it| {
             it.node == node
                 && it.opened.is_some_and(|(_, end)| end == it.base)
@@ -73,7 +73,7 @@ impl Partition {
     }
 
     /// Whether a replica has served readers since it opened a last segment that lacks a byte.
-    pub(in crate::judge) fn has_served_short_segment(&self) -> bool {
+    pub(crate) fn has_served_short_segment(&self) -> bool {
         let leads = |node, since| self.leaderships.iter().any(|it| it.node == node && it.at >= since);
         self.short_segments.iter().any(|it| {
             it.opened.is_some_and(|(at, _)| leads(it.node, at) || self.read_followers.contains(&it.node))
@@ -240,7 +240,7 @@ impl Partition {
     }
 
     /// The same for a follower. Kafka rejects a whole response with a damaged batch, so it may wait anywhere in that segment.
-    pub(in crate::judge) fn stops_followers(&self, next: Offset) -> bool {
+    pub(crate) fn stops_followers(&self, next: Offset) -> bool {
         let Some(leader) = self.truth.as_ref().and_then(|state| self.replica(state.leader?)) else {
             return false;
         };
@@ -334,8 +334,8 @@ mod tests {
     use crate::{
         judge::testing::*,
         scenario::damage::Damage,
+        trace::stored::DamageDone,
         trace::world_event::{Stop, WorldEvent},
-        world::disk::DamageDone,
     };
 
     /// Six records on three replicas.

@@ -55,7 +55,7 @@ pub struct Group {
     pub written: Vec<MemberId>,
     /// The members of the newest generations, by coordinator. Two coordinators that do not know of each other may use
     /// the same generation for different members.
-    pub(in crate::judge) rosters: Vec<(LeaderEpoch, i32, Vec<MemberId>)>,
+    pub(crate) rosters: Vec<(LeaderEpoch, i32, Vec<MemberId>)>,
     /// When the group entered its state.
     pub since: Instant,
     /// When the assignment of each generation was computed. After a coordinator has lost records, a generation number
@@ -73,7 +73,7 @@ pub struct Group {
     /// may be processed again.
     pub told_old_offset: bool,
     /// The generation in which it last became a classic group that had to rebalance.
-    pub(in crate::judge) downgraded_in: Option<i32>,
+    pub(crate) downgraded_in: Option<i32>,
     /// The progress in each partition.
     pub progress: Vec<GroupProgress>,
     /// The index in `progress` for each partition.
@@ -149,7 +149,7 @@ pub struct Groups {
     /// Clients that have left their group on their own, or were refused for good.
     pub left: Vec<NodeId>,
     /// Partitions that members gave up because of the current assignment of their group.
-    pub(in crate::judge) given_up: Vec<GivenUp>,
+    pub given_up: Vec<GivenUp>,
     /// What members owned when they died, left or lost their partitions, until their next assignment.
     interrupted: Vec<OwnedPartitions>,
     /// Offsets that count once the transaction of their producer is committed.
@@ -160,7 +160,7 @@ pub struct Groups {
 
 /// A partition that a member owned until a new assignment.
 #[derive(Clone, Debug)]
-pub(in crate::judge) struct GivenUp {
+pub struct GivenUp {
     pub group: GroupId,
     /// The generation of the assignment.
     pub generation: i32,
@@ -186,7 +186,7 @@ impl Groups {
         self.all.get(*self.index.get(id)?)
     }
 
-    pub(in crate::judge) fn group_mut(&mut self, id: &GroupId) -> Option<&mut Group> {
+    pub(crate) fn group_mut(&mut self, id: &GroupId) -> Option<&mut Group> {
         self.all.get_mut(*self.index.get(id)?)
     }
 
@@ -294,7 +294,7 @@ impl Groups {
     }
 
     /// Takes an event of an unregistered coordinator, which is not applied.
-    pub(in crate::judge) fn note_unseen(&mut self, node: NodeId, event: &Event) {
+    pub(crate) fn note_unseen(&mut self, node: NodeId, event: &Event) {
         if let Event::GroupStateChanged { group, state, .. } = event
             && let Some(group) = self.group_mut(group)
         {

@@ -26,9 +26,7 @@ pub mod shares;
 mod calm;
 mod clocks;
 mod damage;
-mod directories;
 mod per_node;
-mod versions;
 mod ensemble;
 pub mod groups;
 mod log;
@@ -39,7 +37,6 @@ mod quorum;
 mod topic_names;
 mod transactions;
 
-use rustc_hash::FxHashMap;
 use trial_model::{
     disk::Dir,
     event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
@@ -66,6 +63,7 @@ pub use self::{
 };
 use self::{nodes::LIVES, partition::ProcessEnd, topic_names::TopicNames};
 use super::excuse::{EarlyCommits, ThrottledClients};
+pub use crate::trace::state::{Lookup, directories, versions};
 use crate::{
     judge::setup::{JudgeSetup, TopicRules},
     trace::{
@@ -73,9 +71,6 @@ use crate::{
         world_event::{Phase, Stop, WorldEvent},
     },
 };
-
-/// A map for look-ups. Its order is arbitrary, so nothing may depend on it.
-pub type Lookup<K, V> = FxHashMap<K, V>;
 
 /// The state of the whole cluster.
 pub struct Cluster {
@@ -103,7 +98,7 @@ pub struct Cluster {
     pub truth: (Offset, NodeId),
     /// When it was reported.
     pub truth_at: Instant,
-    pub(in crate::judge) early_commits: EarlyCommits,
+    pub(crate) early_commits: EarlyCommits,
     /// The current phase of the run, and when it began.
     pub phase: (Phase, Instant),
     /// When the stack was ready, if the scenario waits for it.
@@ -113,19 +108,19 @@ pub struct Cluster {
     /// The clients that brokers have throttled.
     pub throttled: ThrottledClients,
     /// Until when the quota of replication may hold each partition back.
-    pub(in crate::judge) slow_until: Lookup<TopicPartition, Instant>,
+    pub(crate) slow_until: Lookup<TopicPartition, Instant>,
     /// For each replica that has waited for that quota: where its leader's log ended then.
-    pub(in crate::judge) held_back: Lookup<(NodeId, TopicPartition), Offset>,
+    pub(crate) held_back: Lookup<(NodeId, TopicPartition), Offset>,
     /// Until when each partition may be copied that has begun to move after the faults.
-    pub(in crate::judge) moving_until: Lookup<TopicPartition, Instant>,
+    pub(crate) moving_until: Lookup<TopicPartition, Instant>,
     /// The ids of the active faults. One that ends a process is over at once.
     pub faults: Vec<String>,
     /// Whether only planned operations have happened.
     pub calm: Calm,
-    pub(crate) pods: pods::PodHistory,
+    pub pods: pods::PodHistory,
     /// The ACLs, and who was refused.
     pub access: Access,
-    pub(crate) clocks: clocks::Clocks,
+    pub clocks: clocks::Clocks,
     /// The records of share groups.
     pub shares: shares::Shares,
 }
@@ -193,7 +188,7 @@ impl Cluster {
     }
 
     /// A partition by the name of its topic, unless a topic with that name was deleted.
-    pub(crate) fn partition_named(&self, topic: &str, partition: u32) -> Option<&Partition> {
+    pub fn partition_named(&self, topic: &str, partition: u32) -> Option<&Partition> {
         self.partition(TopicPartition::new(self.names.only(topic)?, partition)).filter(|it| !it.deleted)
     }
 
@@ -267,7 +262,7 @@ impl Cluster {
         self.index.get(&id).map(|at| *at as usize)
     }
 
-    pub(in crate::judge) fn partition_mut(&mut self, id: TopicPartition) -> &mut Partition {
+    pub(crate) fn partition_mut(&mut self, id: TopicPartition) -> &mut Partition {
         if id.is_metadata() {
             return &mut self.quorum.log;
         }

@@ -68,9 +68,9 @@ pub struct Broker {
     /// The broker epoch of its newest registration, according to the controllers.
     pub registered: Option<BrokerEpoch>,
     /// The newest registrations, with the incarnation id of the process that registered.
-    pub(in crate::judge) lives: Vec<(BrokerEpoch, Incarnation)>,
+    pub lives: Vec<(BrokerEpoch, Incarnation)>,
     /// Whether a process has ended uncleanly since that registration.
-    pub(in crate::judge) has_crashed: bool,
+    pub(crate) has_crashed: bool,
     /// Whether it is fenced, according to the controllers.
     pub fenced: bool,
     /// Whether it is in controlled shutdown, according to the controllers.

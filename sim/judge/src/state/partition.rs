@@ -179,7 +179,7 @@ pub struct Partition {
     /// Whether that leader has committed the newest records by positions of followers from that earlier epoch.
     pub has_old_positions: bool,
     /// The followers whose leader has forgotten that it has proposed them for the ISR.
-    pub(in crate::judge) forgotten: Vec<ForgottenFollower>,
+    pub forgotten: Vec<ForgottenFollower>,
     /// Whether the controllers have elected a leader uncleanly, and no leader has begun since. What the elected leader
     /// lacks is already given up.
     pub conceded: bool,
@@ -199,7 +199,7 @@ pub struct Partition {
     /// the producers of these records. If it leads one day, it accepts a retry of them as new records.
     pub forgetful_since: Option<Instant>,
     /// The same for each such replica.
-    pub(in crate::judge) forgetful: Vec<(NodeId, Instant)>,
+    pub(crate) forgetful: Vec<(NodeId, Instant)>,
     /// The transactions in the committed log.
     pub transactions: LoggedTransactions,
     /// Whether a replica was away while compaction removed the marker of a transaction. There the transaction is still
@@ -216,11 +216,11 @@ pub struct Partition {
     /// The replicas that have lost that file, each with its log end then.
     pub lost_epochs: Vec<(NodeId, Offset)>,
     /// Since then, the offset to which each replica has last truncated, and how often in a row.
-    pub(in crate::judge) truncations: Vec<(NodeId, Offset, u32)>,
+    pub(crate) truncations: Vec<(NodeId, Offset, u32)>,
     /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
     pub may_forget_transactions: bool,
     /// What restarts have done that the controller has not heeded.
-    pub(in crate::judge) restarts: UnheededRestarts,
+    pub(crate) restarts: UnheededRestarts,
     /// The brokers in whose `log-start-offset-checkpoint` a bit has flipped since they last opened this log.
     pub(crate) damaged_starts: NodeSet,
     /// The records that damaged files have taken from replicas.
@@ -638,7 +638,7 @@ impl Partition {
 
     /// A broker begins to lead or follow. If the new process has not recovered a log of this replica, the old log had
     /// not reached the disk when the old process died, and this log is a new one.
-    pub(in crate::judge) fn begins(&mut self, node: NodeId, log_end: Offset) {
+    pub(crate) fn begins(&mut self, node: NodeId, log_end: Offset) {
         let (committed_log, known) =
             (&self.committed_log, self.replicas.iter_mut().find(|replica| replica.node == node));
         if let Some(replica) = known.filter(|replica| !replica.open && log_end < replica.end) {

@@ -15,10 +15,10 @@ use crate::{
 
 /// A pod whose containers fail again and again.
 #[derive(Clone, Debug)]
-pub(crate) struct CrashLoop {
-    pub(crate) failures: u32,
+pub struct CrashLoop {
+    pub failures: u32,
     /// Why the last container failed.
-    pub(crate) why: String,
+    pub why: String,
     /// The same when the loop was first noticed.
     pub(crate) first_why: String,
     /// Whether it has ended the run.
@@ -35,7 +35,7 @@ struct Setback {
 
 /// The past of the pods.
 #[derive(Default)]
-pub(crate) struct PodHistory {
+pub struct PodHistory {
     setbacks: BTreeMap<NodeId, Vec<Setback>>,
     pub(crate) loops: BTreeMap<NodeId, CrashLoop>,
     /// When a broker was last back from a setback.
@@ -96,7 +96,7 @@ impl PodHistory {
     }
 
     /// Whether a crash loop has ended the run.
-    pub(crate) fn has_lasting_loop(&self) -> bool {
+    pub fn has_lasting_loop(&self) -> bool {
         self.loops.values().any(|it| it.is_lasting)
     }
 
@@ -126,7 +126,7 @@ impl PodHistory {
     }
 
     /// The same for the whole run, and the servers that had more than clean starts, but no crash loop.
-    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
+    pub fn notes(&self) -> impl Iterator<Item = String> {
         let is_routine = |it: &Setback| matches!(it.event, Event::LogsLoading { bytes: 0, .. });
         let nodes = self
             .setbacks

@@ -125,9 +125,9 @@ impl Copies {
 
 /// A failover.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Switch {
+pub struct Switch {
     /// When the mirror was stopped. `None` if it went on.
-    pub(crate) stopped: Option<Span>,
+    pub stopped: Option<Span>,
 }
 
 /// The copies of one record.
@@ -176,7 +176,7 @@ fn is_of_application(source: Books<'_>, node: NodeId) -> bool {
 }
 
 /// Compares two clusters at the end of a run. Returns the totals, and the requirements that they break.
-pub(crate) fn mirrored(
+pub fn mirrored(
     source: Books<'_>,
     target: Books<'_>,
     config: &MirrorConfig,

@@ -58,7 +58,7 @@ pub struct GroupTotal {
 
 /// Records of the history that show what a group got.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Examples {
+pub struct Examples {
     /// The first record that it processed again, or one of an aborted transaction.
     pub(crate) again: Option<Repeated>,
     /// The first record that it will never process.
@@ -70,7 +70,7 @@ pub(crate) struct Examples {
     /// Whether it has begun to read.
     pub(crate) has_begun: bool,
     /// Whether all its members are programs that have exited for good.
-    pub(crate) has_exited: bool,
+    pub has_exited: bool,
     /// How many pending records a program has fetched and not committed.
     pub(crate) fetched: u64,
     /// How many skipped records lie before its first position in their partition.

@@ -43,7 +43,7 @@ use self::{
     refusals::Refusals,
     throttles::Throttles,
 };
-pub(crate) use self::{
+pub use self::{
     copies::{Switch, mirrored},
     groups::Examples,
 };
@@ -95,7 +95,7 @@ impl ClientTotals {
 }
 
 /// Follows what the totals need and the history does not keep.
-pub(crate) struct Accounts {
+pub struct Accounts {
     sending: Sending,
     pub(super) reading: Reading,
     disturbances: Disturbances,
@@ -111,9 +111,9 @@ pub(crate) struct Accounts {
 
 /// All that is known of one cluster at the end of a run.
 #[derive(Clone, Copy)]
-pub(crate) struct Books<'a> {
+pub struct Books<'a> {
     pub(crate) scene: Scene<'a>,
-    pub(crate) accounts: &'a Accounts,
+    pub accounts: &'a Accounts,
 }
 
 impl Accounts {
@@ -196,7 +196,7 @@ impl Accounts {
     }
 
     /// The longest time so far in which the cluster had no controller.
-    pub(crate) fn longest_without_controller(&self, scene: Scene<'_>) -> Option<Range<Instant>> {
+    pub fn longest_without_controller(&self, scene: Scene<'_>) -> Option<Range<Instant>> {
         self.controller_gaps.longest(scene.at)
     }
 

@@ -181,12 +181,12 @@ pub(super) fn producers(
 
 /// The produce latency of a record.
 #[derive(Clone, Copy)]
-pub(crate) struct Latency {
+pub struct Latency {
     /// Its index in the history, if it got a partition.
-    pub(crate) record: Option<u32>,
-    pub(crate) state: ProducedState,
+    pub record: Option<u32>,
+    pub state: ProducedState,
     /// See [`ProducedState::latency`].
-    pub(crate) nanos: u64,
+    pub nanos: u64,
 }
 
 impl Ledger<'_> {

@@ -56,7 +56,7 @@ const TTL: Duration = Duration::from_secs(30);
 
 impl Action {
     /// For how long a correct program may still feel the fault, because of its DNS cache.
-    pub(crate) fn cached_for(&self) -> Option<Duration> {
+    pub fn cached_for(&self) -> Option<Duration> {
         matches!(self, Action::ChangeAddress(_)).then_some(TTL)
     }
 }

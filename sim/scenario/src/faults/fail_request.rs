@@ -60,7 +60,7 @@ impl FailRequest {
     }
 
     /// The words before and behind the names of the nodes.
-    pub(crate) fn words(&self) -> (String, String) {
+    pub fn words(&self) -> (String, String) {
         let (requests, effect) = match self.count {
             None => (format!("each {}", self.api), "it takes"),
             Some(1) => (format!("the next {}", self.api), "it takes"),

@@ -169,7 +169,7 @@ impl EventPattern {
 
     /// Whether an event of its kind has its `partition`, `api`, `error` and `text`. `is_about` says whether the event
     /// as a whole is about a partition.
-    pub(crate) fn fits(&self, event: &Event, is_about: impl Fn(&PartitionName) -> bool) -> bool {
+    pub fn fits(&self, event: &Event, is_about: impl Fn(&PartitionName) -> bool) -> bool {
         match event {
             Event::ProgramRequest { request: it } | Event::ProgramResponse { response: it } => {
                 let wanted = self.partition.as_ref().map(PartitionName::named);

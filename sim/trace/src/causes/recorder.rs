@@ -21,9 +21,9 @@ use super::{
     notes::{InFlight, Note, Notes, Unread},
 };
 use crate::{
-    judge::state::Lookup,
+    clock::NodeClock,
+    state::Lookup,
     trace::{InputKind, Reader, Step, names::RunNames, world_event::WorldEvent},
-    world::clock::NodeClock,
 };
 
 /// Which events and steps to keep of a run that is too long to be kept as a whole.
@@ -294,7 +294,7 @@ impl CauseRecorder {
     }
 
     /// Notes the election timer of a node that has taken a step, if it is a voter.
-    pub(crate) fn note_timer(&self, at: Instant, node: NodeId, state: &Node, clock: &NodeClock) {
+    pub fn note_timer(&self, at: Instant, node: NodeId, state: &Node, clock: &NodeClock) {
         let timer = match state.unguarded() {
             Node::Controller(controller) => controller.quorum().election_timer(),
             Node::ZooKeeper(server) => server.election_timer(),

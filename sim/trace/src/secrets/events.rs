@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Secrets, TextEnd};
-use crate::judge::history::NAMED;
+use crate::NAMED;
 
 /// A program's machine splits a line after 64 KiB. So a line that is nearly as long may go on in the next one, after `…`.
 const MAY_GO_ON: usize = 60 << 10;

@@ -19,7 +19,7 @@ const CODECS: [(&[u8], u16); 3] = [(b"\x1f\x8b\x08", 1), (b"\x04\x22\x4d\x18", 3
 impl Secrets {
     /// Redacts the names and contents below a directory. Removes each file that cannot be searched, and returns a sentence
     /// about it.
-    pub(crate) fn redact_files(&self, directory: &Path) -> Vec<String> {
+    pub fn redact_files(&self, directory: &Path) -> Vec<String> {
         let entries = fs::read_dir(directory).into_iter().flatten().flatten().filter(|_| !self.is_empty());
         let mut paths: Vec<_> = entries.map(|it| it.path()).collect();
         paths.sort();

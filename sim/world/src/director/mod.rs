@@ -58,11 +58,11 @@ use self::{
     view::ClusterView,
     workload::{BuiltInClients, ClientTask, Workload},
 };
-pub use crate::judge::Recovery;
+pub use crate::trace::observer::Recovery;
 use crate::{
-    judge::SHORTEST_AUDIT,
-    run::FaultRecord,
     scenario::{Scenario, values::WorldKind},
+    trace::fault_record::FaultRecord,
+    trace::observer::SHORTEST_AUDIT,
     trace::{
         names::{RunNames, VERIFY},
         world_event::{Phase, Stop, WorldEvent},

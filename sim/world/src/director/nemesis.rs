@@ -340,7 +340,7 @@ pub fn set_planner(planner: fn(&Scenario, u64) -> Scenario) {
 }
 
 /// Why a scenario cannot get its faults.
-pub(crate) fn lacks_planner(scenario: &Scenario) -> Option<String> {
+pub fn lacks_planner(scenario: &Scenario) -> Option<String> {
     (scenario.explores() && PLANNER.get().is_none()).then(|| {
         "`explore` needs the command `trial`, or a call of `trial::search::explore::install()`".into()
     })

@@ -22,12 +22,12 @@ use super::{
     workload::BuiltInClients,
 };
 use crate::{
-    run::FaultRecord,
     scenario::{
         file::{Disturbed, EventPattern, Fault, Trigger},
         node_sets::NodeSets,
         values::{PartitionName, Selector, TriggerKind, WorldKind},
     },
+    trace::fault_record::FaultRecord,
     trace::{names::RunNames, world_event::WorldEvent},
     world::network::LinkFault,
 };

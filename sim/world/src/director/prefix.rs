@@ -25,11 +25,11 @@ pub(super) enum PlanInput {
 }
 
 impl Director {
-    pub(in crate::world) fn record_inputs(&mut self) {
+    pub(crate) fn record_inputs(&mut self) {
         self.inputs = Some(Vec::new());
     }
 
-    pub(in crate::world) fn forget_inputs(&mut self) {
+    pub(crate) fn forget_inputs(&mut self) {
         self.inputs = None;
     }
 
@@ -53,7 +53,7 @@ impl Director {
     }
 
     /// Gives a new director the inputs that `trunk` has had until `now`.
-    pub(in crate::world) fn catch_up_with(
+    pub fn catch_up_with(
         &mut self,
         trunk: &Director,
         now: Instant,
@@ -97,12 +97,12 @@ impl Director {
     }
 
     /// The latest instant that a client has compared with the end of the chaos phase.
-    pub(in crate::world) fn next_load(&self) -> Option<Instant> {
+    pub(crate) fn next_load(&self) -> Option<Instant> {
         self.workload.next_load().map(|it| it + self.delay)
     }
 
     /// Takes the plan and the phases of a director that has caught up.
-    pub(in crate::world) fn take_future(&mut self, own: Director) {
+    pub fn take_future(&mut self, own: Director) {
         self.workload.take_end(&own.workload);
         (self.plan, self.ends, self.until, self.audit_waits) =
             (own.plan, own.ends, own.until, own.audit_waits);

@@ -16,10 +16,7 @@ use trial_model::{
 };
 
 use super::{Control, view::ClusterView};
-use crate::judge::{
-    excuse::NewDisks,
-    state::{Directories, Versions},
-};
+use crate::trace::state::{Directories, NewDisks, Versions};
 
 /// What the operator knows, and has done.
 #[derive(Default)]

@@ -10,7 +10,6 @@ use trial_model::{
 
 use super::{Control, Director, faults::FaultBuilder};
 use crate::{
-    run::FaultRecord,
     scenario::{
         Scenario,
         faults::{
@@ -20,6 +19,7 @@ use crate::{
         },
         values::Selector,
     },
+    trace::fault_record::FaultRecord,
     world::network::FaultId,
 };
 
@@ -138,7 +138,7 @@ impl Director {
         self
     }
 
-    pub(in crate::world) fn admit_spare(&mut self, now: Instant, node: NodeId, may_run: bool) {
+    pub(crate) fn admit_spare(&mut self, now: Instant, node: NodeId, may_run: bool) {
         self.record(now, || super::PlanInput::Spare(node, may_run));
         if may_run {
             self.view.absent.remove(node);
@@ -148,13 +148,7 @@ impl Director {
     }
 
     /// Begins or ends a burst or a silence.
-    pub(in crate::world) fn set_pace(
-        &mut self,
-        now: Instant,
-        node: NodeId,
-        fault: FaultId,
-        factor: Option<u32>,
-    ) {
+    pub(crate) fn set_pace(&mut self, now: Instant, node: NodeId, fault: FaultId, factor: Option<u32>) {
         self.workload.set_pace(self.time_of_workload(now), node, fault, factor);
     }
 

@@ -123,34 +123,8 @@ const PROBE_AGAIN: Duration = Duration::from_secs(10);
 /// An upper bound for the number of partitions. It gives the prober's records different numbers in each round.
 const MOST_PARTITIONS: u64 = 1_000_000;
 
+pub use crate::scenario::own_nodes::BuiltInClients;
 pub use crate::trace::names::MIRROR;
-
-/// The clients that every run has in addition to those of its scenario.
-#[derive(Clone, Copy, Debug)]
-pub struct BuiltInClients {
-    /// Creates the topics.
-    pub setup: NodeId,
-    /// Reads every partition from its start, in the audit.
-    pub auditor: NodeId,
-    /// Writes to every partition, in the audit.
-    pub prober: NodeId,
-}
-
-impl BuiltInClients {
-    /// The node ids of these clients, the same in every run. They are far above the ids of the scenario's clients, so
-    /// another client in the scenario does not change them.
-    pub const NODES: BuiltInClients = BuiltInClients {
-        setup: NodeId::client(9_001),
-        auditor: NodeId::client(9_002),
-        prober: NodeId::client(9_003),
-    };
-
-    /// Whether a node is one of these clients.
-    pub fn include(node: NodeId) -> bool {
-        let BuiltInClients { setup, auditor, prober } = BuiltInClients::NODES;
-        [setup, auditor, prober].contains(&node)
-    }
-}
 
 impl Workload {
     /// The workload of a scenario. `seed` decides times and keys.
@@ -264,7 +238,7 @@ impl Workload {
     }
 
     /// From now on, `seed` decides keys and operations.
-    pub(in crate::world) fn reseed(&mut self, seed: u64) {
+    pub fn reseed(&mut self, seed: u64) {
         for actor in &mut self.actors {
             let rng = Rng::named(seed, &format!("workload/{}", actor.name));
             match &mut actor.behaviour {

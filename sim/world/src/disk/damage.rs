@@ -5,16 +5,15 @@
 //! process has ended.
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
 use trial_model::{
     disk::{Dir, FileKind, FileName, Suffix},
     log::checkpoints::is_unreadable,
-    record::batch::Batch,
     rng::Rng,
     units::{Offset, TopicId, TopicPartition},
 };
 
 use super::{Disk, files::Files};
+pub use crate::trace::stored::{DamageDone, StoredBatch, whole_batches};
 use crate::{
     scenario::damage::{Damage, DamagedFile, SegmentPlace},
     world::network::FaultId,
@@ -44,34 +43,12 @@ pub enum DamagedLogs {
     One(TopicPartition),
 }
 
-/// A file that was damaged.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DamageDone {
-    /// What is wrong with it.
-    pub damage: Damage,
-    /// For a segment: the first offset of the damaged batch or file, and one past the last one.
-    pub records: Option<(Offset, Offset)>,
-}
-
 /// A damaged file, the position of the damage, and what is wrong.
 pub type DamagedAt = (FileName, u64, DamageDone);
 
 /// Where the checksum of a batch begins. It covers all bytes behind it. The bytes before it hold the first offset, the
 /// length, the leader epoch and the format, and no checksum covers them.
 const CHECKSUM_AT: u64 = 17;
-
-/// A batch in a segment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct StoredBatch {
-    /// Its position in the file.
-    pub at: u64,
-    /// Its size in bytes.
-    pub size: u64,
-    /// Its first offset.
-    pub base: Offset,
-    /// One past its last offset.
-    pub end: Offset,
-}
 
 /// The files of a simulated disk, or of a real server.
 pub trait Damageable {
@@ -237,25 +214,6 @@ impl DamagedLogs {
     }
 }
 
-/// The batches of a segment that match their checksums, also those behind damaged bytes. The next segment begins at `next`.
-pub fn whole_batches(segment: &Bytes, base: Offset, next: Option<Offset>) -> Vec<StoredBatch> {
-    let (mut batches, mut at, mut end) = (Vec::new(), 0, base);
-    while at < segment.len() {
-        let mut rest = segment.slice(at..);
-        match Batch::decode(&mut rest) {
-            Ok(batch) if batch.base_offset() >= end && next.is_none_or(|next| batch.end_offset() <= next) => {
-                end = batch.end_offset();
-                let size = (segment.len() - rest.len() - at) as u64;
-                batches.push(StoredBatch { at: at as u64, size, base: batch.base_offset(), end });
-                at += size as usize;
-            }
-            // The next batch may begin at any byte behind the damage.
-            _ => at += 1,
-        }
-    }
-    batches
-}
-
 /// The whole batches of a segment, and its end.
 fn batches_of(
     files: &impl Damageable,
@@ -287,6 +245,7 @@ mod tests {
     };
 
     use super::*;
+    use crate::disk::DiskFiles;
     use crate::world::disk::DiskConfig;
 
     const ORDERS: TopicPartition = TopicPartition::new(TopicId(7), 0);

@@ -13,7 +13,6 @@ mod files;
 mod inode;
 mod names;
 mod several;
-mod usage;
 
 use std::{cmp::Reverse, collections::BinaryHeap, time::Duration};
 
@@ -33,8 +32,8 @@ pub use self::{
     },
     fault::{DiskFault, OpKind, RotIn},
     several::Disks,
-    usage::DiskUsage,
 };
+pub use crate::trace::{disk_usage::DiskUsage, stored::DiskFiles};
 use crate::{
     scenario::damage::Damage,
     world::{latency::Latency, network::FaultId},
@@ -468,16 +467,6 @@ impl Disk {
         }
     }
 
-    /// All files in the page cache with their lengths, in order.
-    pub fn files(&self) -> Vec<(FileName, u64)> {
-        self.files.sorted()
-    }
-
-    /// The whole content of a file in the page cache. `None` if there is no such file.
-    pub fn read_raw(&self, file: FileName) -> Option<Bytes> {
-        self.files.read_named(file)
-    }
-
     fn fails(&mut self, kind: OpKind) -> bool {
         let mut fails = false;
         for here in &mut self.faults {
@@ -551,6 +540,16 @@ fn kind_of(op: &DiskOp) -> OpKind {
         | DiskOp::RemoveDir => OpKind::Write,
         DiskOp::Flush | DiskOp::SyncDir => OpKind::Flush,
         DiskOp::Read { .. } | DiskOp::List => OpKind::Read,
+    }
+}
+
+impl DiskFiles for Disk {
+    fn files(&self) -> Vec<(FileName, u64)> {
+        self.files.sorted()
+    }
+
+    fn read_raw(&self, file: FileName) -> Option<Bytes> {
+        self.files.read_named(file)
     }
 }
 

@@ -14,13 +14,13 @@ pub fn run(world: &mut World) {
 
 /// The processes of a world.
 #[derive(Default)]
-pub(crate) struct Nodes {
+pub struct Nodes {
     nodes: Vec<Option<Node>>,
     effects: Effects,
 }
 
 impl Nodes {
-    pub(crate) fn run(&mut self, world: &mut World) {
+    pub fn run(&mut self, world: &mut World) {
         while world.next_instant().is_some() {
             self.step(world);
         }
@@ -28,7 +28,7 @@ impl Nodes {
 
     /// Lets the nodes take their steps in the instant that has begun.
     #[inline]
-    pub(crate) fn step(&mut self, world: &mut World) {
+    pub fn step(&mut self, world: &mut World) {
         if world.has_other_processes() {
             self.replace_processes(world);
         }

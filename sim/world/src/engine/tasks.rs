@@ -19,11 +19,20 @@ use trial_model::{
     time::{Instant, Now},
 };
 
-pub use crate::run::Scheduling;
 use crate::{
     trace::InputKind,
     world::{NodeIndex, World},
 };
+
+/// How this engine orders its tasks. The trace does not depend on it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Scheduling {
+    /// The seed from which the scheduler draws its order.
+    pub seed: u64,
+    /// The scheduler draws which node steps next. This many idle tasks, which do nothing, take part in each draw. So
+    /// another number gives another order with the same seed.
+    pub noise: usize,
+}
 
 /// Before each step a node lets other nodes step first, with a probability of one in this number.
 const YIELDS_ONCE_IN: u64 = 4;

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use trial_model::{machine::ConnectionId, time::Instant, units::NodeId};
 
 use super::{
-    Delivery, LinkFaultKind, MessageFault, Network,
+    Delivery, InterfaceLimit, LinkFaultKind, MessageFault, Network,
     link::{FULL, on_grid},
     queue::{Body, Due, Occurrence, Timer},
-    saturation::{InterfaceLimit, Saturations},
+    saturation::Saturations,
 };
 use crate::{scenario::faults::Direction, world::director::workload::BuiltInClients};
 

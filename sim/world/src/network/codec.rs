@@ -340,7 +340,6 @@ mod tests {
     };
 
     use super::*;
-    use crate::panics;
 
     const CLIENT: NodeId = NodeId::client(7);
     const BROKER: NodeId = NodeId::broker(1);
@@ -413,7 +412,13 @@ mod tests {
 
     /// The message of the panic after `spoil` has changed a request on the way.
     fn panic_of(spoil: impl FnOnce(&mut Framed)) -> String {
-        panics::catch(|| drop(Line::new(1).exchange(0, spoil))).map_or(String::new(), |panic| panic.message)
+        panic_in(|| drop(Line::new(1).exchange(0, spoil)))
+    }
+
+    /// The message of the panic. Empty without one.
+    fn panic_in(body: impl FnOnce()) -> String {
+        let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(body)).err();
+        panic.map_or(String::new(), |panic| *panic.downcast().expect("the message is formatted"))
     }
 
     #[test]
@@ -454,10 +459,9 @@ mod tests {
         let mut line = Line::new(1);
         let response = line.theirs.encode_response(&line.codec, CorrelationId(9), a_response().into());
         let Message::Framed(framed) = response else { panic!("an encoded message must be a frame") };
-        let message = panics::catch(|| {
+        let message = panic_in(|| {
             drop(line.ours.decode(&line.codec, line.back, CorrelationId(9), *framed));
         });
-        let message = message.map_or(String::new(), |panic| panic.message);
         assert!(
             message.ends_with("cannot be encoded: it answers no request"),
             "unexpected message: {message}"

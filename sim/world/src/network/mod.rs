@@ -34,12 +34,15 @@ use trial_model::{
 };
 
 pub use self::fault::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide};
-pub use self::saturation::{InterfaceLimit, Saturation};
 pub use self::stream::{Arrival, Segment, StreamEnd};
 use self::{
     codec::Codec,
     link::{Link, Wire},
     queue::{Due, Occurrence, Queue, pack, unpack},
+};
+pub use crate::trace::{
+    channel_of,
+    congestion::{FullLink, InterfaceLimit, Saturation},
 };
 use crate::{scenario::combined::Combined, world::latency::Latency};
 
@@ -88,21 +91,6 @@ pub struct LinkConfig {
     pub loss: Option<Ratio>,
     /// Bytes per second.
     pub bandwidth: Option<u64>,
-}
-
-/// A time in which packets waited for the bandwidth of a link.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FullLink {
-    /// The sender.
-    pub from: NodeId,
-    /// The receiver.
-    pub to: NodeId,
-    /// The time.
-    pub during: std::ops::Range<Instant>,
-    /// The kind of the message that took longest. `None` for the bytes of a program.
-    pub largest: Option<(trial_model::protocol::ApiKey, MessageSide)>,
-    /// How long it took, in nanoseconds.
-    pub longest: u64,
 }
 
 /// An input that the network delivers to a node.
@@ -554,11 +542,6 @@ fn connection_id(from: NodeId, to: NodeId, channel: Channel, nth: u64) -> Connec
 /// The node that has opened a connection.
 pub fn client_of(connection: ConnectionId) -> NodeId {
     unpack(connection.0 >> 48)
-}
-
-/// The client's channel that a connection belongs to.
-pub(crate) fn channel_of(connection: ConnectionId) -> Channel {
-    Channel(((connection.0 >> 24) as u8).rotate_right(4))
 }
 
 #[cfg(test)]

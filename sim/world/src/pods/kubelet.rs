@@ -14,8 +14,8 @@ use super::{
     container::{Container, ProbeFailure, Prober},
 };
 use crate::{
-    acted::ActedSetting,
     scenario::pods::{Pod, PodProbe},
+    trace::acted::ActedSetting,
     trace::world_event::Stop,
     world::{
         director::{Control, view::ClusterView},

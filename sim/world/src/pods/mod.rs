@@ -27,8 +27,8 @@ use trial_model::{
 use self::{kubelet::Server, rollout::Rollout};
 use super::{NodeIndex, TICK, World};
 use crate::{
-    acted::{ActedSetting, Harm, SettingEffect, SettingScope},
     scenario::{Scenario, pods::Pods},
+    trace::acted::{ActedSetting, Harm, SettingEffect, SettingScope},
     trace::{
         InputKind,
         world_event::{Phase, Stop, WorldEvent},
@@ -87,7 +87,7 @@ fn acted(node: NodeId, key: &str, field: &str, now: Instant) -> ActedSetting {
 
 impl World {
     /// Gives the servers their pods and their stated data. Must be called before the first instant.
-    pub(crate) fn use_pods(&mut self, scenario: &Scenario) {
+    pub fn use_pods(&mut self, scenario: &Scenario) {
         let topology = &scenario.topology;
         if topology.pods.is_none() && topology.log_recovery.is_none() {
             return;

@@ -10,8 +10,8 @@ use trial_model::{
 
 use super::{Kubernetes, acted, kubelet::Server};
 use crate::{
-    acted::{ActedSetting, Adjustment, SettingEffect},
     scenario::pods::{PodOperator, ProbeCheck},
+    trace::acted::{ActedSetting, Adjustment, SettingEffect},
     world::{Life, World},
 };
 

@@ -31,7 +31,7 @@ impl World {
     }
 
     /// Returns true if it is too early to ask whether the cluster has settled, or if it never will.
-    pub(in crate::world) fn waits_for_servers(&mut self) -> bool {
+    pub(crate) fn waits_for_servers(&mut self) -> bool {
         let Some(pods) = &self.pods else { return false };
         let away = pods.servers.values().filter(|it| self.is_away(it));
         let (looping, mut awaited): (Vec<&Server>, Vec<&Server>) = away.partition(|it| it.has_lasting_loop());

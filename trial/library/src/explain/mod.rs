@@ -61,6 +61,7 @@ pub use self::{
     later::LaterFailure,
 };
 use crate::report::words::seconds;
+use trial_sim::judge::expectation::Expectation;
 
 /// A failed run with its record.
 #[derive(Debug)]

@@ -22,6 +22,7 @@ use crate::{
     },
     scenario::{Scenario, file::Requirement, values::Span},
 };
+use trial_sim::judge::require::Required;
 
 /// So many faults have a row of their own. The others share one.
 const FAULT_ROWS: usize = 8;

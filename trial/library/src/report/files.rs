@@ -19,7 +19,11 @@ fn hash(file: &Path) -> Option<String> {
 /// The digest of each image, under `image NAME`.
 fn images(scenario: &Scenario) -> BTreeMap<String, String> {
     let names = scenario.programs().filter_map(|it| it.image.as_ref());
-    names.filter_map(|name| Some((format!("image {name}"), scenario.image_digest(name).ok()?))).collect()
+    names
+        .filter_map(|name| {
+            Some((format!("image {name}"), trial_sim::guests::containers::image_digest(scenario, name).ok()?))
+        })
+        .collect()
 }
 
 /// The hash of each file, by its path from the scenario's folder, and the digests of the images.

@@ -14,6 +14,7 @@ use trial_sim::{
 
 use super::words::seconds;
 use crate::explain::name_of_violation;
+use trial_sim::judge::expectation::Expectation;
 
 /// The first error within this time before an exit is often its cause. The later ones are about the shutdown.
 const BEFORE_EXIT: Duration = Duration::from_secs(5);

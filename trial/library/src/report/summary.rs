@@ -27,6 +27,7 @@ use crate::scenario::{
 
 pub use super::build::Build;
 use super::{excused::ExcusedCheck, processes::ProgramsSummary};
+use trial_sim::judge::expectation::Expectation;
 pub use trial_sim::trace::FORMAT;
 
 /// The result of a run, compared with what its scenario expects.

@@ -14,6 +14,7 @@ pub mod settings;
 pub mod fault_changes;
 mod ranges;
 mod schema;
+pub mod rule_names;
 pub mod diagnostic;
 
 pub use load::requirement;

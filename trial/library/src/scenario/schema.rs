@@ -94,7 +94,10 @@ fn add_standard_names(types: &mut Value) {
 /// The schema as the types have it: a configuration may have any keys there.
 pub fn of_types() -> Value {
     let schema = schemars::schema_for!(Scenario);
-    serde_json::to_value(schema).expect("the schema can be written as JSON")
+    let mut schema = serde_json::to_value(schema).expect("the schema can be written as JSON");
+    schema["$defs"]["CheckName"]["enum"] = json!(super::rule_names::checks());
+    schema["$defs"]["ExcuseName"]["enum"] = json!(super::rule_names::excuses());
+    schema
 }
 
 /// An object with these keys. `value` is the schema of each value.

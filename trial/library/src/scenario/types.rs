@@ -146,18 +146,9 @@ fn mistake(
         let wrong = rest.split('`').nth(1).unwrap_or_default();
         return unknown(rest, "unknown name", variant(location, wrong, source), shown);
     }
-    for what in [
-        "operation",
-        "protocol",
-        "mechanism",
-        "event",
-        "check",
-        "request",
-        "bug",
-        "selector",
-        "preset",
-        "error",
-    ] {
+    for what in
+        ["operation", "protocol", "mechanism", "event", "request", "bug", "selector", "preset", "error"]
+    {
         if let Some(rest) = message.strip_prefix("unknown ").and_then(|rest| rest.strip_prefix(what)) {
             return unknown(rest.trim_start(), &format!("unknown {what}"), location.bytes(), shown);
         }
@@ -237,6 +228,14 @@ fn unknown(rest: &str, title: &str, at: Range<usize>, shown: impl Fn(String) -> 
         lacking(wrong.trim_matches('`')).or_else(|| suggest(wrong.trim_matches('`'), names.iter().copied()));
     let help = help.or_else(|| (names.len() > 6).then(|| format!("the names are {}", shortened(&names))));
     Problem::new(shown(format!("{title} {wrong}")), at, label).with_help(help)
+}
+
+/// A problem with a name of `what` that is not among the `known` ones.
+pub(super) fn unknown_name(what: &str, wrong: &str, known: &[&str], at: Range<usize>, path: &str) -> Problem {
+    let title = format!("unknown {what} `{}` (at {path})", trial_model::printable::printable(wrong));
+    let help = suggest(wrong, known.iter().copied());
+    let help = help.unwrap_or_else(|| format!("the names are {}", shortened(known)));
+    Problem::new(title, at, format!("expected one of {} names", known.len())).with_help(help)
 }
 
 fn shortened(names: &[&str]) -> String {

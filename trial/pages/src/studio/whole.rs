@@ -10,6 +10,7 @@ use crate::{
     scenario::{self, values::Seed},
     view::{self, EventTexts, ViewedRun, Window},
 };
+use trial_sim::judge::expectation::Expectation;
 
 /// The lines of the explanation: as many as `trial explain` prints.
 const CHAIN: usize = 14;

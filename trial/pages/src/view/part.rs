@@ -50,7 +50,7 @@ impl EarlierPart {
         let nodes = AllNodes::of(scenario);
         let lanes = Lanes::of_nodes(nodes.nodes());
         let mut names = RunNames::default();
-        nodes.called().iter().for_each(|(node, name)| names.call(*node, name));
+        scenario.client_names().iter().for_each(|(node, name)| names.call(*node, name));
         let margin = MARGIN.as_nanos() as u64;
         let (start, end) = (window.from.0.saturating_sub(margin), window.to.0.saturating_add(margin));
         let from = Instant(start);

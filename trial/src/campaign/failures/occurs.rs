@@ -15,6 +15,7 @@ use crate::{
         values::{BugName, Seed},
     },
 };
+use trial_sim::judge::require::Required;
 
 /// At least this many seeds are tried.
 const FEWEST: u64 = 20;

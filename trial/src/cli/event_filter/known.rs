@@ -10,7 +10,7 @@ use trial_model::{
     transaction::TRANSACTIONS_TOPIC,
     units::{NodeId, NodeSet},
 };
-use trial_sim::{simulate::AllNodes, trace::world_event::WorldEvent};
+use trial_sim::trace::world_event::WorldEvent;
 
 use super::{Choice, KindChoice, PartitionChoice, group_of};
 use crate::{
@@ -39,7 +39,7 @@ impl KnownNames {
     /// The names that a scenario gives, and those that every run has.
     pub fn of(scenario: &Scenario) -> KnownNames {
         let mut names = KnownNames::default();
-        for (node, name) in scenario.nodes().into_iter().chain(AllNodes::of(scenario).called()) {
+        for (node, name) in scenario.nodes().into_iter().chain(scenario.client_names()) {
             names.nodes.entry(name).or_default().insert(node);
         }
         for client in scenario.all_clients() {

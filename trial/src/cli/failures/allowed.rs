@@ -14,6 +14,7 @@ use crate::{
     scenario::Scenario,
     search::{bucket::Signature, hidden::is_independent},
 };
+use trial_sim::judge::expectation::Expectation;
 
 /// The kinds of failure of a run, as a campaign would name them.
 #[derive(Default)]

@@ -44,7 +44,7 @@ use crate::{
 pub struct FuzzWorker {
     #[arg(long)]
     plant: Vec<BugName>,
-    #[arg(long)]
+    #[arg(long, value_parser = trial_library::names::check_name)]
     without_check: Vec<CheckName>,
     #[arg(long)]
     run_timeout: Span,

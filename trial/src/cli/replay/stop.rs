@@ -90,7 +90,7 @@ impl<'a> Target<'a> {
     ) -> Result<Target<'a>, String> {
         let scenario = &recording.scenario;
         let all = AllNodes::of(scenario);
-        let mut nodes = all.called();
+        let mut nodes = scenario.client_names();
         nodes.extend(all.servers.iter().map(|it| (*it, RunNames::default().node_name(*it))));
         let has_machine = |node: NodeId| match all.clients.iter().find(|it| it.id == node) {
             Some(client) => matches!(scenario.workload[client.actor], Actor::Program(_)),

@@ -12,10 +12,7 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
-use trial_sim::{
-    simulate::AllNodes,
-    trace::{FORMAT, event_of, names::RunNames},
-};
+use trial_sim::trace::{FORMAT, event_of, names::RunNames};
 
 use crate::{
     cli::{rundir::Unreadable, world_line::node_called},
@@ -76,7 +73,7 @@ impl RecordedTrace {
             None => return Err(damaged("its first line is not the header of a trace".into())),
         }
         let mut names = RunNames::default();
-        for (node, name) in AllNodes::of(scenario).called() {
+        for (node, name) in scenario.client_names() {
             names.call(node, &name);
         }
         let has_numbers = header.get("began").is_some();

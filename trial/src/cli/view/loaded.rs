@@ -12,7 +12,6 @@ use trial_sim::{
     check::{JudgeSetup, Violation},
     run::FaultRecord,
     simulate,
-    simulate::AllNodes,
     trace::{Reader, causes::CausalTrace, names::RunNames},
 };
 
@@ -32,6 +31,7 @@ use crate::{
     scenario::values::{CheckName, Seed},
     view::{ComparedRun, EarlierPart, EventCollector, EventTexts, TextCollector, ViewedRun, Window},
 };
+use trial_sim::judge::expectation::Expectation;
 
 /// The lines of the chain: as many as `trial explain` prints.
 const CHAIN: usize = 14;
@@ -200,7 +200,7 @@ impl LoadedRun {
         })?;
         let record = collector.take();
         let mut names = RunNames::default();
-        AllNodes::of(&scenario).called().iter().for_each(|(node, name)| names.call(*node, name));
+        scenario.client_names().iter().for_each(|(node, name)| names.call(*node, name));
         record.entries.iter().filter_map(|entry| entry.event()).for_each(|(_, event)| names.learn(event));
         let mut notes = vec![
             "This is a recording of a real cluster. It has no messages, so there are no arrows and no causes."

@@ -100,8 +100,8 @@ impl Course {
         let all_nodes = AllNodes::of(&scenario);
         let mut names = RunNames::default();
         let clients: Vec<(NodeId, String, Role)> = match with_clients {
-            true => all_nodes
-                .called()
+            true => scenario
+                .client_names()
                 .into_iter()
                 .map(|(id, name)| (id, name, all_nodes.role(&scenario, id)))
                 .collect(),

@@ -9,7 +9,7 @@ use trial_model::{
 };
 use trial_sim::{
     check::{self, Judge, Violation},
-    simulate::{AllNodes, looked_at, setup_of},
+    simulate::{looked_at, setup_of},
     trace::{
         InputKind, Reader, Step,
         names::SharedNames,
@@ -83,7 +83,7 @@ struct RecordingJudge {
 impl RecordingJudge {
     fn of(scenario: &Scenario) -> RecordingJudge {
         let names = SharedNames::default();
-        for (node, name) in AllNodes::of(scenario).called() {
+        for (node, name) in scenario.client_names() {
             names.get().call(node, &name);
         }
         let blind: BTreeSet<&'static str> = check::look_inside().into_iter().collect();

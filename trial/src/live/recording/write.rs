@@ -15,10 +15,7 @@ use std::{
 
 use serde_json::json;
 use trial_model::{event::Event, machine::Input, time::Instant, units::NodeId};
-use trial_sim::{
-    simulate::AllNodes,
-    trace::{self, InputKind, JsonLines, Reader, Step, names::RunNames, world_event::WorldEvent},
-};
+use trial_sim::trace::{self, InputKind, JsonLines, Reader, Step, names::RunNames, world_event::WorldEvent};
 
 use super::{SCENARIO, TRACE};
 use crate::{report::Build, scenario::Scenario, shown::ShowPath};
@@ -58,7 +55,7 @@ impl Recording {
     pub fn begin(dir: &Path, scenario: &Scenario) -> Result<Recording, String> {
         let (sink, path) = open(dir, scenario)?;
         let mut names = RunNames::default();
-        for (node, name) in AllNodes::of(scenario).called() {
+        for (node, name) in scenario.client_names() {
             names.call(node, &name);
         }
         let (lines, receiver) = channel();

@@ -128,7 +128,7 @@ mod tests {
         for from in [None, Some("3.5.2"), Some("4.0.0"), Some("4.3.1")] {
             for index in 0..48 {
                 let scenario = clusters(from).draw(index).1;
-                assert_eq!(scenario.refused_by_kafka(), []);
+                assert_eq!(scenario.refused_by_kafka(trial_sim::check::not_judged_on_kafka), []);
                 assert_eq!(scenario.faults.iter().any(|it| it.act.name() == "upgrade"), from.is_some());
             }
         }

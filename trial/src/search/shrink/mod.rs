@@ -51,6 +51,7 @@ use kept::KeptParts;
 use lab::{Lab, WantedFailure};
 use second_cluster::on_both;
 use system::System;
+use trial_sim::judge::expectation::Expectation;
 
 /// The measurement of the original strength may use the limits up to this share, in hundredths.
 const MEASURED: u32 = 15;

@@ -13,7 +13,7 @@ use crate::{
         journal::JournalEntry,
         programs::how_it_ends,
     },
-    run::FaultRecord,
+    trace::fault_record::FaultRecord,
     trace::{names::VERIFY, world_event::WorldEvent},
     words::moment,
 };

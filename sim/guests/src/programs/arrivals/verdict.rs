@@ -27,11 +27,11 @@ use crate::{
         journal::{ArrivalOutcome, InputTrail, Journal},
         scene::Scene,
     },
-    run::FaultRecord,
     scenario::{
         arrival::{Arrives, Destination},
         file::{Action, Actor},
     },
+    trace::fault_record::FaultRecord,
     words::{brief, moment},
 };
 

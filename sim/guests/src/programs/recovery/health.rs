@@ -69,11 +69,7 @@ impl Health {
 
 impl Guest {
     /// Ends a step after the stack has started.
-    pub(in crate::guests::programs) fn watch_health(
-        &mut self,
-        events: &[Event],
-        around: &mut Surroundings<'_>,
-    ) {
+    pub(in crate::programs) fn watch_health(&mut self, events: &[Event], around: &mut Surroundings<'_>) {
         let Some(mut it) = self.health.take() else { return };
         let local = around.clock.monotonic;
         if matches!(it.state, HealthState::Starting(_) | HealthState::Unconfirmed)

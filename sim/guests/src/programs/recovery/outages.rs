@@ -11,7 +11,7 @@ use trial_services::{
 use crate::{
     guests::{judging::ask_judge, programs::Programs},
     judge::served::RecoveryTime,
-    run::FaultRecord,
+    trace::fault_record::FaultRecord,
     trace::world_event::WorldEvent,
     world::World,
 };

@@ -19,7 +19,7 @@ use trial_model::{
 };
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Violation, declare};
-use crate::{judge::state::Lookup, trace::world_event::WorldEvent, world::disk::Disk};
+use crate::{judge::state::Lookup, trace::stored::DiskFiles, trace::world_event::WorldEvent};
 
 declare! {
     safety(compaction_keeps_newest, "WB-Compaction");
@@ -352,7 +352,7 @@ fn show(key: Option<&Bytes>) -> String {
 }
 
 /// The batches on disk in the segments that begin before `to`; `None` if a segment cannot be read.
-fn read(disk: &Disk, log: &Log, to: Offset) -> Option<Vec<StoredBatch>> {
+fn read(disk: &dyn DiskFiles, log: &Log, to: Offset) -> Option<Vec<StoredBatch>> {
     let mut all = Vec::new();
     for base in log.segments().filter(|base| *base < to) {
         let mut bytes = disk.read_raw(FileName::of_log(log.partition(), FileKind::Segment(base)))?;

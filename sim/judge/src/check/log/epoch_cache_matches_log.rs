@@ -541,7 +541,7 @@ mod tests {
             check.take(node, &appended(id, 0, 1));
             let hit = Some((trial_model::disk::FileName::of_log(id, FileKind::LeaderEpochs), 0));
             let damage = crate::scenario::damage::Damage::ByteMissing;
-            let done = Some(crate::world::disk::DamageDone { damage, records: None });
+            let done = Some(crate::trace::stored::DamageDone { damage, records: None });
             if is_damaged {
                 check.world(&WorldEvent::DiskDamaged { node, hit, done });
             }

@@ -19,8 +19,8 @@ use trial_model::{
 use super::{Finding, Found, Inside, Inspect, Label, Name, Rest, Violation, declare};
 use crate::{
     judge::layouts::is_well_formed,
+    trace::stored::DiskFiles,
     trace::world_event::{Stop, WorldEvent},
-    world::disk::Disk,
 };
 
 declare! {
@@ -107,7 +107,7 @@ impl Inspect for FilesMatchLogs {
         if !rest.are_disks_sound || inside.now.monotonic < *next_look {
             return;
         }
-        let files: Vec<_> = [inside.disk].into_iter().chain(inside.other_disks).map(Disk::files).collect();
+        let files: Vec<_> = inside.disks().map(DiskFiles::files).collect();
         let count: usize = files.iter().map(Vec::len).sum();
         *next_look = inside.now.monotonic + REST_PER_FILE * count as u32;
         let late = self.late.get(&inside.node).copied();
@@ -135,7 +135,7 @@ fn first_wrong(
     files: &[Vec<(FileName, u64)>],
     late: Option<LateSnapshot>,
 ) -> Option<Wrong> {
-    let of_log = |log: &Log, disk: &Disk, files: Files<'_>| {
+    let of_log = |log: &Log, disk: &dyn DiskFiles, files: Files<'_>| {
         let dir = Dir::Log(log.partition());
         let files =
             &files[files.partition_point(|it| it.0.dir < dir)..files.partition_point(|it| it.0.dir <= dir)];
@@ -147,10 +147,11 @@ fn first_wrong(
     };
     match inside.state {
         Node::Controller(controller) if controller.quorum().is_loaded() => {
-            of_log(controller.quorum().log(), inside.disk, &files[0])
+            of_log(controller.quorum().log(), inside.machine.disk(0)?, &files[0])
         }
         Node::Broker(broker) if broker.is_serving() => {
-            let metadata = broker.quorum().and_then(|it| of_log(it.log(), inside.disk, &files[0]));
+            let metadata =
+                broker.quorum().and_then(|it| of_log(it.log(), inside.machine.disk(0)?, &files[0]));
             let of_replica = |it: &trial_model::partition::Partition| {
                 of_log(&it.log, inside.disk_of(it.id()), &files[broker.disk_of(it.id()).index()])
                     .or_else(|| malformed(&it.log, &broker.image().topic(it.id().topic)?.name))
@@ -223,7 +224,7 @@ fn left_over(log: &Log, files: Files<'_>, rest: Rest<'_>, late: Option<LateSnaps
 }
 
 /// Reads the leader epochs and the newest producer snapshot, as the next process would.
-fn unreadable(log: &Log, files: Files<'_>, disk: &Disk) -> Option<Wrong> {
+fn unreadable(log: &Log, files: Files<'_>, disk: &dyn DiskFiles) -> Option<Wrong> {
     let epochs = FileName::of_log(log.partition(), FileKind::LeaderEpochs);
     let stored =
         disk.read_raw(epochs).map_or(Some(EpochHistory::new()), |bytes| EpochHistory::decode(&bytes));
@@ -260,7 +261,7 @@ fn misindexed(log: &Log) -> Option<Wrong> {
 }
 
 /// Reads the index files of the newest full segment. A start would silently rebuild wrong ones, or trust them.
-fn stale_index(log: &Log, disk: &Disk) -> Option<Wrong> {
+fn stale_index(log: &Log, disk: &dyn DiskFiles) -> Option<Wrong> {
     let segment = log.whole_segments().iter().nth_back(1).filter(|it| it.sealed && it.size > 0)?;
     let (base, name) = (segment.base, |kind| FileName::of_log(log.partition(), kind));
     let [index, times, aborted] =

@@ -23,8 +23,8 @@ use super::{
 };
 use crate::{
     judge::{outside::MARGIN, overdue::Overdue},
+    trace::stored::DiskFiles,
     trace::world_event::WorldEvent,
-    world::disk::Disk,
 };
 
 declare! {
@@ -101,7 +101,7 @@ impl Inspect for LogsAreMaintained {
         let mut due = Vec::new();
         if broker.is_serving() {
             broker.replicas().for_each(|it| of_log(it, broker.config(), *backoff, inside.now, &mut due));
-            for (nth, disk) in [inside.disk].into_iter().chain(inside.other_disks).enumerate() {
+            for (nth, disk) in inside.disks().enumerate() {
                 of_checkpoints(broker, nth, rest.are_disks_sound.then_some(disk), &mut due);
             }
         }
@@ -193,7 +193,12 @@ fn of_log(
 }
 
 /// Compares the checkpoint files of the disk with this index with the logs there.
-fn of_checkpoints(broker: &Broker, index: usize, disk: Option<&Disk>, due: &mut Vec<(Chore, Duration)>) {
+fn of_checkpoints(
+    broker: &Broker,
+    index: usize,
+    disk: Option<&dyn DiskFiles>,
+    due: &mut Vec<(Chore, Duration)>,
+) {
     let (config, Some(disk)) = (broker.config(), disk) else { return };
     let files: [(FileKind, &'static str, fn(&Partition) -> Offset, Duration); 3] = [
         (

@@ -11,7 +11,7 @@ use trial_model::{
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::judge::state::{LoggedBatch, Lookup, Partition};
-use crate::world::clock::EPOCH;
+use crate::trace::clock::EPOCH;
 
 declare! {
     safety(producer_state_matches_log, "WB-Producer");

@@ -11,8 +11,8 @@ use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
 use crate::{
     judge::state::Lookup,
     scenario::damage::Damage,
+    trace::stored::{DiskFiles, whole_batches},
     trace::world_event::WorldEvent,
-    world::disk::{Disk, whole_batches},
 };
 
 declare! {
@@ -82,9 +82,7 @@ impl Inspect for RecoveryKeepsUndamaged {
                     let missing = |file| {
                         self.missing.iter().filter(|it| (it.0, it.1) == (node, file)).map(|it| it.2).min()
                     };
-                    for (id, disk) in
-                        (0..).map(DiskId).zip([inside.disk].into_iter().chain(inside.other_disks))
-                    {
+                    for (id, disk) in (0..).map(DiskId).zip(inside.disks()) {
                         let damaged =
                             self.files.iter().filter(|(owner, file)| (*owner, file.disk) == (node, id));
                         let damaged: Vec<FileName> =
@@ -118,7 +116,7 @@ fn compare(
     found: &mut Found,
 ) {
     // The broker may have given the log up in the same step, and then no longer knows its disk.
-    let disks = [inside.disk].into_iter().chain(inside.other_disks);
+    let disks = inside.disks();
     let lost = disks.map(|disk| lost(disk, id, start, end, before)).min_by_key(Vec::len).unwrap_or_default();
     let (Some((from, to)), Some(last)) = (lost.first(), before.last()) else { return };
     let node = inside.node;
@@ -139,7 +137,7 @@ fn compare(
 
 /// Those of the batches `before` that a recovered log from `start` to `end` lacks.
 fn lost(
-    disk: &Disk,
+    disk: &dyn DiskFiles,
     id: TopicPartition,
     start: Offset,
     end: Offset,
@@ -155,7 +153,7 @@ fn lost(
 
 /// For each log, the batches that the broker must keep, in order.
 fn logs_to_keep(
-    disk: &Disk,
+    disk: &dyn DiskFiles,
     damaged: &[FileName],
     missing: &impl Fn(FileName) -> Option<u64>,
 ) -> impl Iterator<Item = (TopicPartition, Vec<StoredBatch>)> {
@@ -213,7 +211,12 @@ fn logs_to_keep(
 
 /// How many whole batches Kafka finds in a segment that lacks the byte `at`: those before it. In the last segment it finds
 /// none, unless the last entry of the index leads to one of them.
-fn batches_found(disk: &Disk, id: TopicPartition, (base, next): (Offset, Option<Offset>), at: u64) -> usize {
+fn batches_found(
+    disk: &dyn DiskFiles,
+    id: TopicPartition,
+    (base, next): (Offset, Option<Offset>),
+    at: u64,
+) -> usize {
     let read = |kind| disk.read_raw(FileName::of_log(id, kind)).unwrap_or_default();
     let mut batches = whole_batches(&read(FileKind::Segment(base)), base, next);
     batches.retain(|it| it.at + it.size <= at);
@@ -241,7 +244,7 @@ fn segments(
 /// The batches of a segment that match their checksums. If the segment is damaged, also returns how many of them stand
 /// before the first damage.
 fn batches_of(
-    disk: &Disk,
+    disk: &dyn DiskFiles,
     id: TopicPartition,
     base: Offset,
     next: Option<Offset>,
@@ -262,35 +265,38 @@ fn batches_of(
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use bytes::Bytes;
     use trial_model::{
-        disk::{Content, DiskOp, DiskRequest, DiskTag},
         flat::FlatMap,
         log::checkpoints::encode_offsets,
         record::codec::BatchBuilder,
-        time::{Instant, Timestamp},
+        time::Timestamp,
         units::{LeaderEpoch, TopicId},
     };
 
     use super::*;
-    use crate::{
-        scenario::damage::{Damage, DamagedFile, SegmentPlace},
-        world::{
-            disk::{DamageDone, DamagedLogs, DiskConfig, FileDamage},
-            network::FaultId,
-        },
-    };
+    use crate::{scenario::damage::Damage, trace::stored::DamageDone};
 
     const ID: TopicPartition = TopicPartition::new(TopicId(7), 0);
 
-    fn act(disk: &mut Disk, file: FileName, op: DiskOp) {
-        disk.perform(Instant::ZERO, [DiskRequest { tag: DiskTag(0), file, op }]);
-        disk.advance(Instant(u64::MAX / 2), &mut Vec::new());
+    #[derive(Default)]
+    struct Disk(BTreeMap<FileName, Vec<u8>>);
+
+    impl DiskFiles for Disk {
+        fn files(&self) -> Vec<(FileName, u64)> {
+            self.0.iter().map(|(name, bytes)| (*name, bytes.len() as u64)).collect()
+        }
+
+        fn read_raw(&self, file: FileName) -> Option<Bytes> {
+            self.0.get(&file).cloned().map(Bytes::from)
+        }
     }
 
     /// Three segments of two batches each. The oldest one is damaged at its end.
     fn damaged(clean: bool, recovery_point: u64) -> (Disk, Vec<StoredBatch>) {
-        let mut disk = Disk::new(1, NodeId::broker(1), DiskConfig::default());
+        let mut disk = Disk::default();
         for offset in 0..6 {
             let mut builder = BatchBuilder::new();
             builder.push(Timestamp(5), None, Some(b"some value"), &[]);
@@ -298,21 +304,22 @@ mod tests {
             batch.assign(Offset(offset), LeaderEpoch(1));
             let base = Offset(offset / 2 * 2);
             let segment = FileName::of_log(ID, FileKind::Segment(base));
-            act(&mut disk, segment, DiskOp::Append(Content::Batch(batch)));
+            disk.0.entry(segment).or_default().extend(batch.encode());
             let index = FileName::of_log(ID, FileKind::OffsetIndex(base));
-            act(&mut disk, index, DiskOp::Replace(Bytes::from_static(b"index")));
+            disk.0.insert(index, Bytes::from_static(b"index").to_vec());
         }
         if clean {
             let marker = FileName::of_root(FileKind::CleanShutdown);
-            act(&mut disk, marker, DiskOp::Replace(Bytes::from_static(b"version: 0")));
+            disk.0.insert(marker, Bytes::from_static(b"version: 0").to_vec());
         }
         let mut points = FlatMap::new();
         points.insert(ID, Offset(recovery_point));
         let points = encode_offsets(&points);
-        act(&mut disk, FileName::of_root(FileKind::RecoveryPoints), DiskOp::Replace(points));
-        let (damage, file) = (Some(Damage::LastByteMissing), Some(DamagedFile::Segment));
-        let wanted = FileDamage { damage, file, place: Some(SegmentPlace::Oldest), logs: DamagedLogs::All };
-        disk.damage(FaultId(1), wanted, false).expect("there is a segment");
+        disk.0.insert(FileName::of_root(FileKind::RecoveryPoints), points.to_vec());
+        disk.0
+            .get_mut(&FileName::of_log(ID, FileKind::Segment(Offset(0))))
+            .expect("there is a segment")
+            .pop();
         let (_, log) = logs_to_keep(&disk, &[], &|_| None).next().expect("there is a log");
         (disk, log)
     }
@@ -334,7 +341,7 @@ mod tests {
         ] {
             let (mut disk, _) = damaged(true, 0);
             let file = FileName { suffix, ..FileName::of_log(ID, kind) };
-            act(&mut disk, file, DiskOp::Replace(Bytes::new()));
+            disk.0.insert(file, Bytes::new().to_vec());
             assert_eq!(
                 logs_to_keep(&disk, &[], &|_| None).next().map(|(_, log)| log.len()),
                 kept,
@@ -362,7 +369,7 @@ mod tests {
     fn later_segments_that_are_removed_are_reported_and_the_damaged_batch_is_not() {
         let (mut disk, before) = damaged(true, 0);
         assert_eq!(lost(&disk, ID, Offset(0), Offset(6), &before), []);
-        act(&mut disk, FileName::of_log(ID, FileKind::Segment(Offset(4))), DiskOp::Remove);
+        disk.0.remove(&FileName::of_log(ID, FileKind::Segment(Offset(4))));
         let gone = lost(&disk, ID, Offset(0), Offset(4), &before);
         assert_eq!(gone, [(Offset(4), Offset(5)), (Offset(5), Offset(6))]);
     }

@@ -94,7 +94,7 @@ impl Check for MirrorKeepsUp {
 }
 
 /// Compares two clusters at the end of a run. After a fault, a request of the mirror may wait for its timeout.
-pub(crate) fn across(source: Books<'_>, target: Books<'_>, config: &MirrorConfig) -> Option<Violation> {
+pub fn across(source: Books<'_>, target: Books<'_>, config: &MirrorConfig) -> Option<Violation> {
     let is_calm =
         |it: Books<'_>| it.scene.cluster.calm.holds_for(MIRROR) && it.scene.setup.patience.handover.is_some();
     let copies = &target.accounts.copies;

@@ -1,6 +1,6 @@
 //! Mirrors between two clusters.
 
-pub(crate) mod mirror_keeps_up;
+pub mod mirror_keeps_up;
 pub(super) mod mirror_skips_nothing;
 
 use super::*;

@@ -17,7 +17,7 @@ declare! {
 struct NoPanics;
 
 /// Reports a panic that the engine caught in a step of `node`.
-pub(crate) fn report(node: NodeId, message: &str, location: &str, found: &mut Found) {
+pub fn report(node: NodeId, message: &str, location: &str, found: &mut Found) {
     found.report(INFO.name, |n| {
         let first = message.lines().next().unwrap_or_default();
         Violation::new(Finding::NodePanicked, format!("{} panicked", Name(n, node)))

@@ -181,7 +181,8 @@ mod tests {
 
     use super::INFO;
     use crate::{
-        judge::testing::*, scenario::damage::Damage, trace::world_event::WorldEvent, world::disk::DamageDone,
+        judge::testing::*, scenario::damage::Damage, trace::stored::DamageDone,
+        trace::world_event::WorldEvent,
     };
 
     #[test]

@@ -5,7 +5,8 @@ use trial_model::event::{Event, EventKind};
 use super::{Check, Cited, Finding, Found, Hears, Label, Scene, Violation, declare};
 pub(crate) use crate::judge::scene::is_led;
 use crate::{
-    judge::{excuse::NewDisks, state::Partition},
+    judge::{excuse::of_new_disks, state::Partition},
+    trace::state::NewDisks,
     trace::world_event::WorldEvent,
 };
 
@@ -79,7 +80,7 @@ impl Check for PartitionsHaveLeaders {
                     "{} gets no leader when {node} returns with a new disk",
                     scene.cluster.called(partition.id)
                 );
-                found.report_unless(NewDisks::excuse(scene), INFO.name, |_| {
+                found.report_unless(of_new_disks(scene), INFO.name, |_| {
                     Violation::new(Finding::NoLeaderElected, headline)
                         .naming([node])
                         .in_partition(partition.id)

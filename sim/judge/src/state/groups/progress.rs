@@ -139,7 +139,7 @@ impl GroupProgress {
 
     /// Whether a coordinator of `epoch` that has not heard of its successor may tell that `offset` is committed. It knows
     /// its own commits and earlier ones, and its last ones may not be committed yet.
-    pub(in crate::judge) fn may_be_told(&self, epoch: LeaderEpoch, offset: Option<Offset>) -> bool {
+    pub(crate) fn may_be_told(&self, epoch: LeaderEpoch, offset: Option<Offset>) -> bool {
         for commit in self.commits.iter().rev().filter(|it| it.coordinator <= epoch) {
             if offset == (!commit.forgotten).then_some(commit.offset) {
                 return true;
@@ -359,7 +359,7 @@ impl Groups {
     }
 
     /// ZooKeeper has committed the offset that the member `by` has written.
-    pub(in crate::judge::state) fn stored_in_zookeeper(
+    pub(in crate::state) fn stored_in_zookeeper(
         &mut self,
         at: Instant,
         by: NodeId,

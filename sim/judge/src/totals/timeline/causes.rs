@@ -14,9 +14,9 @@ use super::{
 };
 use crate::{
     judge::state::Life,
+    trace::congestion::{MessageSide, Saturation},
     trace::{fault_record::FaultRecord, world_event::Stop},
     words::{brief, grouped, moment},
-    world::network::{MessageSide, Saturation},
 };
 
 /// A throttle reports itself with each fetch that it holds back, so it may have done so this long ago. In nanoseconds.

@@ -135,7 +135,7 @@ pub(super) struct GroupPast {
 }
 
 #[derive(Debug, Default)]
-pub(in crate::judge::totals) struct Chronicle {
+pub(in crate::totals) struct Chronicle {
     pub(super) partitions: BTreeMap<TopicPartition, PartitionPast>,
     pub(super) nodes: BTreeMap<NodeId, NodePast>,
     pub(super) groups: BTreeMap<GroupId, GroupPast>,
@@ -147,13 +147,7 @@ pub(in crate::judge::totals) struct Chronicle {
 
 impl Chronicle {
     /// Takes an event of a node, after the cluster.
-    pub(in crate::judge::totals) fn event(
-        &mut self,
-        at: Instant,
-        node: NodeId,
-        event: &Event,
-        cluster: &Cluster,
-    ) {
+    pub(in crate::totals) fn event(&mut self, at: Instant, node: NodeId, event: &Event, cluster: &Cluster) {
         if let Some(id) = event.partition().filter(|it| !it.is_metadata()) {
             self.partitions.entry(id).or_default().event(at, node, id, event, cluster);
         }
@@ -231,7 +225,7 @@ impl Chronicle {
     }
 
     /// Takes an event of the simulated world, after the cluster.
-    pub(in crate::judge::totals) fn world(&mut self, at: Instant, event: &WorldEvent, cluster: &Cluster) {
+    pub(in crate::totals) fn world(&mut self, at: Instant, event: &WorldEvent, cluster: &Cluster) {
         match event {
             WorldEvent::NodeStarted { node } => {
                 self.note_life(at, *node, cluster);

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Past, chronicle::PartitionPast};
-use crate::{judge::state::Life, trace::names::is_internal, world::disk::DiskUsage};
+use crate::{judge::state::Life, trace::disk_usage::DiskUsage, trace::names::is_internal};
 
 /// The usage of a server's fullest disk.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -33,11 +33,11 @@ pub use self::{
 use super::{Accounts, groups, producers, queued::RequestHistory};
 use crate::{
     judge::{ledger::Ledger, scene::Scene},
-    trace::{fault_record::FaultRecord, names::RunNames},
-    world::{
-        disk::DiskUsage,
-        network::{FullLink, Saturation},
+    trace::{
+        congestion::{FullLink, Saturation},
+        disk_usage::DiskUsage,
     },
+    trace::{fault_record::FaultRecord, names::RunNames},
 };
 
 /// Shorter waits are not explained, in nanoseconds.
@@ -159,16 +159,16 @@ pub enum Hindrance {
 
 /// What the world knows of a run, and the judge does not.
 #[derive(Clone, Copy)]
-pub(crate) struct Surroundings<'a> {
-    pub(crate) names: &'a RunNames,
-    pub(crate) disk_usage: &'a [(NodeId, DiskUsage)],
+pub struct Surroundings<'a> {
+    pub names: &'a RunNames,
+    pub disk_usage: &'a [(NodeId, DiskUsage)],
     /// A broker's `initial.broker.registration.timeout.ms`.
-    pub(crate) registration_timeout: &'a dyn Fn(NodeId) -> std::time::Duration,
-    pub(crate) faults: &'a [FaultRecord],
-    pub(crate) full_links: &'a [FullLink],
-    pub(crate) saturations: &'a [Saturation],
+    pub registration_timeout: &'a dyn Fn(NodeId) -> std::time::Duration,
+    pub faults: &'a [FaultRecord],
+    pub full_links: &'a [FullLink],
+    pub saturations: &'a [Saturation],
     /// For how long the settings of a healthy follower can keep it behind.
-    pub(crate) follower_pause: &'a dyn Fn(NodeId) -> std::time::Duration,
+    pub follower_pause: &'a dyn Fn(NodeId) -> std::time::Duration,
 }
 
 /// All that is known of a run at its end.
@@ -225,7 +225,7 @@ impl ClientRecords {
 
 impl Accounts {
     /// From now on, keeps what a timeline needs.
-    pub(crate) fn keep_timeline(&mut self) {
+    pub fn keep_timeline(&mut self) {
         self.chronicle = Some(Box::default());
     }
 

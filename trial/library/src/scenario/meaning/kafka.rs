@@ -6,7 +6,7 @@ use crate::scenario::file::{Actor, Kafka, Scenario};
 pub fn check(it: &mut Checker<'_>) {
     let (scenario, root) = (it.scenario, it.root);
     let Some(kafka) = &scenario.kafka else { return };
-    for refused in scenario.refused_by_kafka() {
+    for refused in scenario.refused_by_kafka(trial_sim::check::not_judged_on_kafka) {
         let at = refused
             .path
             .iter()

@@ -38,6 +38,7 @@ use trial_sim::scenario::node_sets::SetKind;
 use super::{
     diagnostic::{self, Problem, SHOWN},
     file::{Nemesis, Requirement, Scenario, Topic},
+    rule_names,
     text::JsonLocation,
     values::{NodeKind, PartitionName, Selector},
 };
@@ -45,6 +46,11 @@ use index::Index;
 
 /// All problems of `scenario`, in the order of the checks, not of the file.
 pub fn check(scenario: &Scenario, root: JsonLocation<'_>) -> Vec<Problem> {
+    // The other parts look these names up.
+    let unknown = rule_names::problems(scenario, root);
+    if !unknown.is_empty() {
+        return unknown;
+    }
     let mut it = Checker::new(scenario, root);
     it.head();
     topology::check(&mut it);
@@ -75,6 +81,7 @@ pub fn check_requirement(
     at: JsonLocation<'_>,
 ) -> Vec<Problem> {
     let mut it = Checker::new(scenario, at);
+    it.problems.extend(rule_names::of_requirement(requirement, at, ""));
     require::check_one(&mut it, requirement, at);
     it.problems
 }

@@ -11,6 +11,7 @@ use crate::scenario::{
     text::JsonLocation,
     values::CheckName,
 };
+use trial_sim::judge::require::Required;
 
 pub fn check(it: &mut Checker<'_>) {
     let properties = &it.scenario.properties;

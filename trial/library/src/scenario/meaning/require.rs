@@ -8,6 +8,7 @@ use crate::scenario::{
     file::{Acks, Actor, LagLimits, Requirement, Scenario, WaitLimits},
     text::JsonLocation,
 };
+use trial_sim::judge::require::Required;
 
 /// The largest number of requirements: one of each kind for every client.
 const REQUIREMENTS: usize = 20_000;

@@ -15,7 +15,8 @@ pub struct DiskUsage {
 }
 
 impl DiskUsage {
-    pub(super) fn note(&mut self, now: Instant, bytes: u64) {
+    /// The disks hold so many bytes from now on.
+    pub fn note(&mut self, now: Instant, bytes: u64) {
         match self.samples.last_mut() {
             Some((_, _, last)) if *last == bytes => {}
             Some((at, most, last)) if at.0 / RESOLUTION == now.0 / RESOLUTION => {

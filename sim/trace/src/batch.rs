@@ -1,6 +1,6 @@
 //! Collects steps until there are enough to show them to the observers at once.
 
-use std::ops::Range;
+use std::{any::Any, ops::Range};
 
 use trial_model::{
     event::{Event, RecordTag},
@@ -8,10 +8,10 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 
-use crate::{
-    judge::found::EarlyViolation,
-    trace::{InputKind, Step},
-};
+use crate::{InputKind, Step};
+
+/// A message to the observer from a watch or from guests. The world only carries it.
+pub type Aside = Box<dyn Any + Send>;
 
 /// A batch is shown when its steps and events together reach this number.
 ///
@@ -24,19 +24,17 @@ const FULL: usize = 1_024;
 pub struct Batch {
     steps: Vec<BatchedStep>,
     /// The events of all steps. Each step has a range of them.
-    pub(super) events: Vec<Event>,
+    pub events: Vec<Event>,
     /// How many events of the trace come before these.
-    pub(super) earlier: usize,
+    pub earlier: usize,
     /// How many of the steps belong to closed instants.
     closed: usize,
-    /// Violations that the checks of the nodes' internal state have found.
-    pub asides: Vec<EarlyViolation>,
+    /// What watches and guests have for the observer.
+    pub asides: Vec<Aside>,
     /// The events that create topics.
     pub named: Vec<Event>,
     /// The records whose `send` blocks, and since when.
     pub blocked: Vec<(Instant, NodeId, RecordTag)>,
-    /// What the wire shows of programs.
-    pub(crate) wire: Vec<(Instant, NodeId, crate::judge::wire::WireFact)>,
 }
 
 /// A step with events. An instant in which no node reported an event has a single entry without events.
@@ -141,7 +139,6 @@ impl Batch {
         self.asides.clear();
         self.named.clear();
         self.blocked.clear();
-        self.wire.clear();
     }
 }
 

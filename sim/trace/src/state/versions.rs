@@ -41,7 +41,7 @@ impl Versions {
     }
 
     /// Whether a node runs the newest version.
-    pub(crate) fn is_newest(&self, node: NodeId) -> bool {
+    pub fn is_newest(&self, node: NodeId) -> bool {
         !self.older.contains_key(&node)
     }
 

@@ -1,0 +1,33 @@
+//! What clients have tried, for the report of a run that shows nothing.
+
+use std::collections::BTreeMap;
+
+use trial_model::{
+    protocol::ErrorCode,
+    units::{NodeId, NodeSet},
+};
+
+/// Which consumers have read a record, and which topics could not be created.
+#[derive(Clone, Debug, Default)]
+pub struct Attempts {
+    /// Consumers that read a record.
+    pub readers: NodeSet,
+    /// The last error of each topic that an operator tried to create.
+    pub refused: BTreeMap<String, ErrorCode>,
+}
+
+impl Attempts {
+    /// A consumer has read a record.
+    pub fn read(&mut self, node: NodeId) {
+        if !self.readers.contains(node) {
+            self.readers.insert(node);
+        }
+    }
+
+    /// An operator's request got its response. `what` describes the request.
+    pub fn answered(&mut self, what: &str, error: Option<ErrorCode>) {
+        if let (Some(topic), Some(error)) = (what.strip_prefix("create topic "), error) {
+            self.refused.insert(topic.into(), error);
+        }
+    }
+}
