@@ -123,6 +123,21 @@ fn circles_of_imports_stay_within_a_folder() {
     assert!(wrong.is_empty(), "these import each other, directly or by way of others:\n{}", wrong.join("\n"));
 }
 
+/// Cargo rejects an import that a manifest does not allow. This test keeps the manifests from allowing more.
+#[test]
+fn the_judge_and_the_world_do_not_depend_on_each_other() {
+    for (folder, allowed) in [
+        ("scenario", &["model"][..]),
+        ("trace", &["model", "host", "scenario"]),
+        ("judge", &["model", "scenario", "trace"]),
+        ("world", &["model", "host", "scenario", "trace", "wire"]),
+    ] {
+        let manifest = std::fs::read_to_string(root().join("sim").join(folder).join("Cargo.toml")).unwrap();
+        let ours = manifest.lines().filter_map(|line| line.strip_prefix("trial-")?.split([' ', '.']).next());
+        assert_eq!(ours.collect::<Vec<_>>(), allowed, "the dependencies of sim/{folder}");
+    }
+}
+
 #[test]
 fn use_trees_are_read() {
     let read: Vec<String> =

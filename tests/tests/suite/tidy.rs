@@ -111,7 +111,7 @@ fn a_comment_stands_at_every_planted_bug() {
     const ABOVE: usize = 8;
     let mut missing = Vec::new();
     let unfixed = trial::museum::unfixed();
-    for (path, text) in ["model/src", "sim/src", "trial/library/src", "trial/pages/src", "trial/src"]
+    for (path, text) in ["model/src", "sim", "trial/library/src", "trial/pages/src", "trial/src"]
         .into_iter()
         .flat_map(sources)
     {

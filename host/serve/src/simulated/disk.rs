@@ -10,7 +10,7 @@ use trial_model::{
     disk::{DiskReply, DiskWork},
     time::Instant,
 };
-use trial_sim::disk::Disk;
+use trial_world::disk::Disk;
 
 /// The disk of a node, shared by all its processes, and the start of its time.
 #[derive(Clone)]

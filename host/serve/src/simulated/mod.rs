@@ -21,7 +21,7 @@ use trial_model::{
     node::Node,
     units::{NodeId, NodeRole, NodeSet},
 };
-use trial_sim::disk::{Disk, DiskConfig};
+use trial_world::disk::{Disk, DiskConfig};
 use trial_wire::Endpoint;
 
 use self::{

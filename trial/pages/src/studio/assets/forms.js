@@ -47,7 +47,7 @@ class Forms {
     this.content = {};
   }
 
-  /** The other name of a key, as in sim/src/scenario/aliases.rs. @param {string | undefined} parent its stored name @param {string} key */
+  /** The other name of a key, as in sim/scenario/src/aliases.rs. @param {string | undefined} parent its stored name @param {string} key */
   aliasOf(parent, key) {
     return this.catalogue.aliases.find(([standard, stored, parents]) => [standard, stored].includes(key) && parents.includes(parent ?? ''));
   }

@@ -1,4 +1,4 @@
-//! The themes. To add one, write its file, and add a row here and a name to `sim/src/scenario/faults/explore.rs`.
+//! The themes. To add one, write its file, and add a row here and a name to `sim/scenario/src/faults/explore.rs`.
 
 // The cluster.
 mod elections;
