@@ -48,6 +48,8 @@ pub enum Role {
     BrokerOnZooKeeper(BrokerConfig, Box<ControllerConfig>),
     /// A member of a share group.
     ShareConsumer(ShareConsumerConfig),
+    /// A node that runs something other than the model, such as a user's program or an HTTP stub. The model does nothing there.
+    Guest,
 }
 
 /// A process of any role.
@@ -89,7 +91,7 @@ impl Node {
             Role::Admin => Node::Admin(Box::new(Admin::new(setup))),
             Role::Processor(config) => Node::Processor(Box::new(Processor::new(setup, config))),
             Role::Mirror(config) => Node::Mirror(Box::new(Mirror::new(setup, *config))),
-            Role::Relay => Node::Relay(Relay),
+            Role::Relay | Role::Guest => Node::Relay(Relay),
             Role::ShareConsumer(config) => Node::ShareConsumer(Box::new(ShareConsumer::new(setup, config))),
             Role::ZooKeeper(config) => Node::ZooKeeper(Box::new(ZooKeeperServer::new(setup, config))),
             Role::BrokerOnZooKeeper(config, controller) => {

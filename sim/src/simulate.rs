@@ -401,7 +401,7 @@ impl AllNodes {
 
     fn runs_program(&self, scenario: &Scenario, node: NodeId) -> bool {
         let client = self.clients.iter().find(|client| client.id == node);
-        client.is_some_and(|client| matches!(scenario.workload[client.actor], Actor::Program(_)))
+        client.is_some_and(|client| scenario.workload[client.actor].is_program())
     }
 
     fn member(&self, scenario: &Scenario, node: NodeId) -> Option<MemberInfo> {
@@ -419,8 +419,10 @@ impl AllNodes {
         if node == MIRROR {
             return two_clusters::mirror_role(scenario);
         }
-        // A program has no role in the model. Its node never becomes an admin client.
-        if node == self.built_in.setup || node == VERIFY {
+        if node == VERIFY {
+            return Role::Guest;
+        }
+        if node == self.built_in.setup {
             return Role::Admin;
         }
         if node == self.built_in.prober {
@@ -459,12 +461,15 @@ impl AllNodes {
                     ..consumer_config(Start::Latest, &it.config)
                 }))
             }
-            Actor::Admin(_) | Actor::Program(_) => Role::Admin,
-            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => Role::Admin,
+            Actor::Admin(_) => Role::Admin,
             Actor::Processor(it) => {
                 let mut config = processor_config(it, &client.name);
                 follow_brokers(&scenario.topology, &it.producer_config, &mut config.producer);
                 Role::Processor(config)
+            }
+            other => {
+                assert!(other.is_program() || other.is_service(), "`{}` needs a role", other.key());
+                Role::Guest
             }
         }
     }

@@ -7,5 +7,4 @@ pub mod ids;
 pub mod input;
 pub mod client;
 pub mod recovery;
-pub mod stub;
 pub mod arrivals;

@@ -215,7 +215,7 @@ pub(crate) fn doubts(scenario: &Scenario, scene: Scene<'_>, checks: &[&str]) -> 
     };
     let may_skip_followers = |actor: &Actor| match actor {
         Actor::Producer(producer) => producer.acks != Acks::All,
-        _ => matches!(actor, Actor::Program(_)),
+        _ => actor.is_program(),
     };
     let of = |difference: &'static Difference| {
         let rules = match difference.turns {

@@ -34,12 +34,8 @@ pub(super) fn receive_clients(target: &mut Scenario, source: &Scenario) {
         other => Some(other.clone()),
     });
     let mut arriving: Vec<Actor> = arriving.collect();
-    for actor in &arriving {
-        match actor {
-            Actor::Producer(it) => add_topic(target, source, &it.topic),
-            Actor::Processor(it) => add_topic(target, source, &it.to),
-            _ => {}
-        }
+    for topic in arriving.iter().filter_map(|actor| actor.output_topic()) {
+        add_topic(target, source, topic);
     }
     let known: Vec<Topic> = target.topology.topics.iter().cloned().chain(target.mirror_topics()).collect();
     let topics = Topics { config: &config, known: &known };

@@ -27,17 +27,22 @@ pub use super::{
         AdminAction, AlterTopic, ClusterChange, CreatePartitions, DeleteRecords, ElectLeaders, Election,
         FeatureLevel, OfTopic,
     },
-    processor::{Guarantee, Processor},
-    program::{Program, Verify},
+    program::Verify,
     quotas::Quota,
     request_costs::RequestCosts,
     second_cluster::{Failover, Mirror, SecondCluster},
-    share_consumer::{AcknowledgementMode, AcquireMode, FailingRecords, OnFailure, ShareConsumer},
     transactions::{TRANSACTIONAL_ID, Transactions},
     workload::{
-        Acks, Actor, Admin, AdminStep, Assign, CommitNow, CommitPolicy, Consumer, ConsumerAction,
-        ConsumerStep, Header, KeyCount, Keys, Nothing, OfPartitions, Producer, Seek, SeekToTime, Stall,
-        Start,
+        Actor,
+        admin::{Admin, AdminStep},
+        consumer::{
+            Assign, CommitNow, CommitPolicy, Consumer, ConsumerAction, ConsumerStep, Nothing, OfPartitions,
+            Seek, SeekToTime, Stall, Start,
+        },
+        processor::{Guarantee, Processor},
+        producer::{Acks, Header, KeyCount, Keys, Producer},
+        program::Program,
+        share_consumer::{AcknowledgementMode, AcquireMode, FailingRecords, OnFailure, ShareConsumer},
     },
 };
 use super::{

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::file::{Actor, Scenario};
+use super::file::Scenario;
 
 /// The content of records or requests. Each gets a unique id of nine digits. Texts may have the placeholders `{id}`,
 /// `{uuid}`, `{key}`, `{seq}`, `{time}`, `{millis}`, `{random:1..9}` and `{choice:a|b}`. In JSON, `"{#id}"` drops the quotes.
@@ -85,22 +85,6 @@ impl<'a> Sender<'a> {
         let url = if let Target::Url { url, .. } = self.target { Some(url) } else { None };
         let headers = self.input.into_iter().flat_map(|it| it.headers.values()).map(String::as_str);
         headers.chain(url).flat_map(super::variables::named_in)
-    }
-}
-
-impl Actor {
-    /// The actor as a sender of ids, if it is one.
-    pub fn sender(&self) -> Option<Sender<'_>> {
-        match self {
-            Actor::Producer(it) if it.input.is_some() => {
-                Some(Sender { input: it.input.as_deref(), target: Target::Topic(&it.topic) })
-            }
-            Actor::HttpClient(it) => {
-                let target = Target::Url { url: &it.url, needs_id: it.id_from.is_none() };
-                Some(Sender { input: it.input.as_deref(), target })
-            }
-            _ => None,
-        }
     }
 }
 

@@ -77,8 +77,7 @@ impl Scenario {
             self.topology.security.as_ref().map(|it| it.listeners()).unwrap_or_default();
         let has_named_acls = self.acls().any(|it| it.user != "*");
         let needs_login = !clients.identifies() && self.quotas().next().is_some();
-        let cannot_log_in =
-            |it: &Actor| it.user().is_some() && (has_named_acls || matches!(it, Actor::Program(_)));
+        let cannot_log_in = |it: &Actor| it.user().is_some() && (has_named_acls || it.is_program());
         if let Some(nth) = self.workload.iter().position(cannot_log_in).filter(|_| needs_login) {
             all.push(refused(
                 &["workload", &nth.to_string()],

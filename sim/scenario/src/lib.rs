@@ -1,11 +1,11 @@
 //! The scenario file: the cluster, its clients, the faults and the checks of a run.
 //!
 //! - `file`: the structure of the file and its topology, with the help that editors show.
-//! - `workload`, `transactions`, `processor`, `share_consumer`: the clients.
+//! - `workload`: the actors, one file each. `transactions`: those of a producer.
 //! - `containers`: the images and volumes of programs.
 //! - `variables`: the values of the variables that programs get by name.
 //! - `input`: templates and samples that clients send.
-//! - `services`: HTTP clients, stubs, the schema registry, and the brokers' listeners.
+//! - `services`: the host names of the workload, and the brokers' listeners.
 //! - `readiness`: when programs are ready.
 //! - `supervision`: how they are stopped and restarted.
 //! - `faults`: what goes wrong, one file each.
@@ -43,8 +43,6 @@ pub mod quotas;
 pub mod pods;
 pub mod log_recovery;
 pub mod security;
-pub mod processor;
-pub mod share_consumer;
 pub mod program;
 pub mod readiness;
 pub mod supervision;

@@ -40,13 +40,7 @@ impl Scenario {
         let (mut sets, clients) = (NodeSets::new(), self.all_clients());
         for client in &clients {
             let actor = &self.workload[client.actor];
-            let group = match actor {
-                Actor::Consumer(it) => it.group.clone(),
-                Actor::ShareConsumer(it) => Some(it.group.clone()),
-                Actor::Processor(it) => Some(it.name.clone()),
-                _ => None,
-            };
-            let names = group.map(|it| (SetKind::Group, it)).into_iter();
+            let names = actor.group().map(|it| (SetKind::Group, it.to_owned())).into_iter();
             names
                 .chain([(SetKind::App, actor.name().into())])
                 .for_each(|it| sets.entry(it).or_default().push(client.id));

@@ -9,7 +9,7 @@ use trial_model::{
 
 use super::{
     Scenario,
-    file::{Actor, Client, ClusterChange, Config},
+    file::{Client, ClusterChange, Config},
     names::Setting,
 };
 use crate::own_nodes::MIRROR;
@@ -124,15 +124,8 @@ impl Scenario {
                 config.and_then(|it| it.get("client.id")).map(|it| it.0.trim()).filter(|it| !it.is_empty());
             Requester::new(self.user_of(actor), id.unwrap_or(&client.name))
         };
-        let (producing, otherwise) = match actor {
-            Actor::Producer(it) => (Some(&it.config), Some(&it.config)),
-            Actor::Consumer(it) => (Some(&it.config), Some(&it.config)),
-            Actor::ShareConsumer(it) => (None, Some(&it.config)),
-            Actor::Processor(it) => (Some(&it.producer_config), Some(&it.consumer_config)),
-            Actor::Admin(_) | Actor::Program(_) => (None, None),
-            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => (None, None),
-        };
-        ClientNames { producing: named(producing), otherwise: named(otherwise) }
+        let (producer, consumer) = (actor.producer_config(), actor.consumer_config());
+        ClientNames { producing: named(producer.or(consumer)), otherwise: named(consumer.or(producer)) }
     }
 }
 

@@ -10,7 +10,7 @@ use serde::{
 use trial_model::units::{NodeId, NodeRole, NodeSet};
 
 use super::{
-    file::{Actor, Config, Scenario, Topology},
+    file::{Client, Config, Scenario, Topology},
     values::{Bandwidth, Chance, Spread},
 };
 
@@ -59,16 +59,8 @@ impl Scenario {
     /// The nodes of each rack: its brokers, and the consumers whose `client.rack` it is.
     pub fn nodes_by_rack(&self) -> BTreeMap<String, NodeSet> {
         let mut racks: BTreeMap<String, NodeSet> = BTreeMap::new();
-        let clients = self.clients().into_iter().filter_map(|client| {
-            let config = match &self.workload[client.actor] {
-                Actor::Consumer(it) => &it.config,
-                Actor::ShareConsumer(it) => &it.config,
-                Actor::Processor(it) => &it.consumer_config,
-                Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => return None,
-                Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => return None,
-            };
-            Some((client.id, config.get(CLIENT_RACK)?.0.trim().to_owned()))
-        });
+        let with_rack = |client: Client| Some((client.id, self.workload[client.actor].rack()?.to_owned()));
+        let clients = self.clients().into_iter().filter_map(with_rack);
         for (node, rack) in self.topology.racks().chain(clients).filter(|(_, rack)| !rack.is_empty()) {
             for role in self.topology.combined_nodes().roles(node) {
                 racks.entry(rack.clone()).or_default().insert(role);

@@ -136,19 +136,6 @@ impl Program {
     }
 }
 
-impl Actor {
-    /// Whether it is a built-in client, which starts when the stack is ready.
-    pub fn is_load(&self) -> bool {
-        use Actor::*;
-        matches!(self, Producer(_) | Consumer(_) | Processor(_) | ShareConsumer(_) | Admin(_) | HttpClient(_))
-    }
-
-    /// Whether it is a program that runs once.
-    pub fn is_job(&self) -> bool {
-        matches!(self, Actor::Program(it) if it.job)
-    }
-}
-
 impl Scenario {
     /// Gives each program `retry_start`.
     pub fn retry_starts(&mut self) {
@@ -161,13 +148,6 @@ impl Scenario {
 
     /// Whether load, faults and phases count from the moment at which all programs are ready.
     pub fn waits_for_stack(&self) -> bool {
-        self.reads_before_load()
-            || self.workload.iter().any(|actor| match actor {
-                Actor::Program(it) => {
-                    it.ready.is_some() || !it.after.is_empty() || it.job || it.restart.is_some()
-                }
-                Actor::HttpClient(_) => true,
-                _ => false,
-            })
+        self.reads_before_load() || self.workload.iter().any(|it| it.waits_for_stack())
     }
 }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     values::{Chance, Span},
-    workload::Producer,
+    workload::producer::Producer,
 };
 
 /// How an application divides its records into transactions. The first limit that is reached ends a transaction.

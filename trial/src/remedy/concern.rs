@@ -64,7 +64,7 @@ impl Concern {
             hindrances: slowest.flat_map(|it| &it.holds).flat_map(|it| it.kinds.iter().copied()).collect(),
             acted: broken.iter().take(4).flat_map(|it| it.acted.iter().cloned()).collect(),
             doubts_timestamps: Magnitude::ClockErrors.scaled(scenario, 2).is_some()
-                || scenario.workload.iter().any(|it| matches!(it, Actor::Program(_))),
+                || scenario.workload.iter().any(|it| it.is_program()),
             unused: unused(scenario, broken),
             first: broken.first().copied().cloned(),
         }

@@ -194,12 +194,7 @@ impl<'a> Edit<'a> {
 
     /// Whether records are written in transactions.
     pub(super) fn has_transactions(&self) -> bool {
-        self.scenario.workload.iter().any(|actor| match actor {
-            Actor::Producer(producer) => producer.transactions.is_some(),
-            Actor::Processor(processor) => processor.guarantee == Guarantee::ExactlyOnce,
-            Actor::Consumer(_) | Actor::ShareConsumer(_) | Actor::Admin(_) | Actor::Program(_) => false,
-            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => false,
-        })
+        self.scenario.workload.iter().any(|actor| actor.has_transactions())
     }
 
     // Consumers and processors

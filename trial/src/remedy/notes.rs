@@ -23,7 +23,7 @@ pub fn notes(found: &Found, scenario: &Scenario) -> Vec<String> {
     all.sort();
     all.dedup();
     let second = scenario.second_cluster.iter().flat_map(|it| &it.workload);
-    let programs = scenario.workload.iter().chain(second).filter(|it| matches!(it, Actor::Program(_)));
+    let programs = scenario.workload.iter().chain(second).filter(|it| it.is_program());
     let names = programs.map(Actor::name).collect::<Vec<_>>().join(", ");
     if !names.is_empty() {
         all.push(format!(

@@ -1,4 +1,4 @@
-//! Bodies with a `Content-Encoding`, at the parser and at a stub.
+//! Bodies with a `Content-Encoding`.
 
 use std::io::{Read, Write};
 
@@ -7,11 +7,7 @@ use flate2::{
     read::{DeflateEncoder, GzEncoder, ZlibEncoder},
 };
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
-use serde_json::json;
-use trial_services::{
-    http::{MAX_BODY, Parser, Request},
-    stub::{Handling, Route, ServedRequest, Stub},
-};
+use trial_services::http::{MAX_BODY, Parser, Request};
 
 const BODY: &[u8] = br#"{"order":710000001}"#;
 
@@ -30,7 +26,7 @@ fn zstd(body: &[u8]) -> Vec<u8> {
 }
 
 fn parsed(coding: &str, body: &[u8]) -> Request {
-    let headers = vec![("Content-Encoding".into(), coding.into()), ("Idempotency-Key".into(), "k".into())];
+    let headers = vec![("Content-Encoding".into(), coding.into())];
     let sent = Request { method: "POST".into(), target: "/".into(), headers, body: body.into() };
     let mut parser = Parser::default();
     parser.push(&sent.to_bytes());
@@ -69,21 +65,4 @@ fn an_unknown_coding_a_damaged_body_and_a_huge_one_stay_as_they_are() {
         let request = parsed(coding, body);
         assert_eq!((&request.body[..], request.unreadable_coding()), (body, Some(coding)));
     }
-}
-
-#[test]
-fn a_stub_reads_fields_and_compares_requests_after_decoding() {
-    let body = json!({ "of": "{/order}" });
-    let route =
-        Route { method: None, path: "*".into(), status: 200, headers: Vec::new(), body, effect: None };
-    let mut stub = Stub::new(vec![route], "Idempotency-Key".into());
-    let mut post = |body: &[u8]| {
-        stub.handle(
-            ServedRequest { at: 0, peer: 1, request: parsed("gzip", body), details: String::new() },
-            0,
-        )
-    };
-    assert_eq!(post(&gzip(BODY, 0)).0.body, br#"{"of":710000001}"#);
-    assert_eq!(post(&gzip(BODY, 9)).1, Handling::Replayed);
-    assert_eq!(post(&gzip(b"{}", 9)).1, Handling::KeyMismatch);
 }

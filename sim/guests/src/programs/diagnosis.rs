@@ -111,7 +111,10 @@ fn next_step(guest: &Guest, it: &Readiness, all: &[Guest]) -> String {
         Some(126 | 127) => "a command is missing or not executable: install it, or correct `run`",
         _ if let Some(step) = after_refused_connection(guest, it, all) => return step,
         _ if it.goes_outside => {
-            "if it needs that host, add it as a program or an `http_stub`, or give its name to a program with `hosts`"
+            let stub = crate::scenario::file::Actor::stub_keys();
+            return format!(
+                "if it needs that host, add it as a program or an {stub}, or give its name to a program with `hosts`"
+            );
         }
         Some(0) => {
             r#"if it runs once, give it `"job": true` in place of `ready`. A server must stay in the foreground"#

@@ -46,7 +46,7 @@ pub(super) fn ending(scenario: &Scenario, rng: &mut Rng, node: Selector) -> Acti
 pub(super) fn moment(scenario: &Scenario, rng: &mut Rng, act: &Action) -> Option<When> {
     let (Action::Crash(Crash { node, .. }) | Action::Pause(OnNode { node })) = act else { return None };
     let is_program = |it: &crate::scenario::file::Client| {
-        matches!(scenario.workload[it.actor], Actor::Program(_)) && *node == Selector::Client(it.name.clone())
+        scenario.workload[it.actor].is_program() && *node == Selector::Client(it.name.clone())
     };
     if scenario.programs().next().is_none() || !scenario.clients().iter().any(is_program) || rng.below(3) == 0
     {

@@ -227,8 +227,7 @@ impl NemesisDraw<'_> {
 
     fn client(&mut self) -> Option<Selector> {
         let mut clients = self.scenario.clients();
-        clients.retain(|it| !matches!(self.scenario.workload[it.actor], Actor::HttpClient(_)));
-        clients.retain(|it| !self.scenario.workload[it.actor].is_job());
+        clients.retain(|it| self.scenario.workload[it.actor].takes_random_faults());
         Some(Selector::Client(self.rng.pick(&clients)?.name.clone()))
     }
 

@@ -159,16 +159,13 @@ impl Workload {
                 file::Actor::Processor(it) => {
                     (Behaviour::Consumer(Consumer::new(&it.consumer(), scenario)), None)
                 }
-                // These take no commands.
-                file::Actor::Program(_) | file::Actor::ShareConsumer(_) => continue,
-                file::Actor::HttpClient(_) | file::Actor::HttpStub(_) | file::Actor::SchemaRegistry(_) => {
-                    continue;
-                }
                 file::Actor::Admin(it) => {
                     let admin = Admin::new(it, rng);
                     let first = admin.due(chaos_ends);
                     (Behaviour::Admin(admin), first)
                 }
+                // The others take no commands.
+                _ => continue,
             };
             let planned = scenario.planned_start().and_then(|it| it.consumers.get(&client.name));
             workload.late.extend(planned.map(|at| (Instant::ZERO + at.0, client.id)));

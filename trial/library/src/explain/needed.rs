@@ -219,11 +219,8 @@ fn without_stub_faults(lab: &mut Lab, scenario: &Scenario, seed: u64) -> Option<
     reliable.remove_stub_faults();
     let mut options: Vec<String> = Vec::new();
     for (nth, actor) in scenario.workload.iter().enumerate() {
-        if let Actor::HttpStub(it) = actor {
-            let keys =
-                [("slow", it.slow.is_some()), ("fails", it.fails.is_some())].into_iter().filter(|it| it.1);
-            options.extend(keys.map(|(key, _)| format!("--set workload.{nth}.http_stub.{key}=null")));
-        }
+        let unset = |key| format!("--set workload.{nth}.{}.{key}=null", actor.key());
+        options.extend(actor.own_faults().into_iter().map(unset));
     }
     lab.run(&reliable, seed, options.join(" "))
 }

@@ -93,7 +93,7 @@ impl<'a> Target<'a> {
         let mut nodes = scenario.client_names();
         nodes.extend(all.servers.iter().map(|it| (*it, RunNames::default().node_name(*it))));
         let has_machine = |node: NodeId| match all.clients.iter().find(|it| it.id == node) {
-            Some(client) => matches!(scenario.workload[client.actor], Actor::Program(_)),
+            Some(client) => scenario.workload[client.actor].is_program(),
             None => node == VERIFY || scenario.kafka.is_some() && all.servers.contains(&node),
         };
         let machines: Vec<&str> = nodes.iter().filter(|it| has_machine(it.0)).map(|it| &*it.1).collect();

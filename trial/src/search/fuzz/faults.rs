@@ -129,8 +129,7 @@ impl FaultTargets {
             brokers: scenario.topology.brokers,
             controllers: scenario.topology.voter_count(),
             clients: (scenario.clients().into_iter())
-                .filter(|it| !matches!(scenario.workload[it.actor], Actor::HttpClient(_)))
-                .filter(|it| !scenario.workload[it.actor].is_job())
+                .filter(|it| scenario.workload[it.actor].takes_random_faults())
                 .map(|client| client.name)
                 .collect(),
             chaos: u64::try_from(scenario.phases.chaos.0.as_millis()).unwrap_or(u64::MAX),
@@ -495,12 +494,7 @@ fn are_modern(scenario: &Scenario) -> bool {
 
 /// The clients of a scenario that are group members.
 fn members_of(scenario: &Scenario) -> Vec<String> {
-    let is_member = |actor: &Actor| match actor {
-        Actor::Consumer(consumer) => consumer.group.is_some(),
-        Actor::Processor(_) => true,
-        Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) | Actor::ShareConsumer(_) => false,
-        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => false,
-    };
+    let is_member = |actor: &Actor| actor.group().is_some() && !matches!(actor, Actor::ShareConsumer(_));
     let clients = scenario.clients().into_iter();
     clients.filter(|it| is_member(&scenario.workload[it.actor])).map(|it| it.name).collect()
 }

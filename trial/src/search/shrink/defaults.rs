@@ -74,15 +74,7 @@ fn quotas(lab: &mut Lab<'_>, now: &mut Scenario) {
     }
     if now.workload.iter().any(|actor| actor.user().is_some()) {
         let mut candidate = now.clone();
-        candidate.workload.iter_mut().for_each(|actor| match actor {
-            Actor::Producer(it) => it.user = None,
-            Actor::Consumer(it) => it.user = None,
-            Actor::ShareConsumer(it) => it.user = None,
-            Actor::Processor(it) => it.user = None,
-            Actor::Admin(it) => it.user = None,
-            Actor::Program(_) => {}
-            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
-        });
+        candidate.workload.iter_mut().filter_map(|actor| actor.parts().user).for_each(|user| *user = None);
         lab.adopt(now, candidate);
     }
 }
@@ -111,14 +103,7 @@ fn configs(scenario: &mut Scenario) -> Vec<&mut Config> {
     let mut all = vec![&mut topology.broker_config, &mut topology.controller_config];
     all.extend(topology.node_config.values_mut());
     all.extend(topology.topics.iter_mut().map(|topic| &mut topic.config));
-    all.extend(scenario.workload.iter_mut().flat_map(|actor| match actor {
-        Actor::Producer(it) => vec![&mut it.config],
-        Actor::Consumer(it) => vec![&mut it.config],
-        Actor::ShareConsumer(it) => vec![&mut it.config],
-        Actor::Processor(it) => vec![&mut it.consumer_config, &mut it.producer_config],
-        Actor::Admin(_) | Actor::Program(_) => Vec::new(),
-        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => Vec::new(),
-    }));
+    all.extend(scenario.workload.iter_mut().flat_map(|actor| actor.parts().configs));
     if let Some(SecondCluster { mirror, .. }) = scenario.second_cluster.as_deref_mut() {
         all.extend([&mut mirror.config, &mut mirror.consumer_config, &mut mirror.producer_config]);
     }

@@ -67,14 +67,8 @@ fn counts(lab: &mut Lab<'_>, now: &mut Scenario) {
                 continue;
             }
             let mut candidate = now.clone();
-            match &mut candidate.workload[at] {
-                Actor::Producer(it) => it.count = fewer,
-                Actor::Consumer(it) => it.count = fewer,
-                Actor::ShareConsumer(it) => it.count = fewer,
-                Actor::Processor(it) => it.count = fewer,
-                Actor::Admin(_) | Actor::Program(_) => continue,
-                Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => continue,
-            }
+            let Some(count) = candidate.workload[at].parts().count else { continue };
+            *count = fewer;
             forget_clients(now, &mut candidate);
             if lab.adopt(now, candidate) {
                 break;
@@ -147,8 +141,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
                     lab.adopt(now, candidate)
                 });
             }
-            Actor::Producer(_) | Actor::Processor(_) | Actor::Program(_) | Actor::ShareConsumer(_) => {}
-            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
+            _ => {}
         }
     }
 }

@@ -62,8 +62,6 @@ pub fn drop_partitions(scenario: &mut Scenario, exists: impl Fn(&PartitionName) 
     });
     for actor in &mut scenario.workload {
         match actor {
-            Actor::Program(_) => {}
-            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
             Actor::Producer(it) => {
                 if let Some(partition) = it.partition
                     && !exists(&PartitionName { topic: it.topic.clone(), partition })
@@ -77,11 +75,11 @@ pub fn drop_partitions(scenario: &mut Scenario, exists: impl Fn(&PartitionName) 
                 }
                 it.steps.retain(|step| partitions_of(&step.act).iter().all(&exists));
             }
-            Actor::Processor(_) | Actor::ShareConsumer(_) => {}
             Actor::Admin(it) => {
                 it.steps.retain_mut(|step| has_its_partitions(&mut step.act, &exists));
                 it.ops.retain_mut(|act| has_its_partitions(act, &exists));
             }
+            _ => {}
         }
     }
     drop_dangling(scenario);
@@ -116,25 +114,12 @@ fn has_its_partitions(action: &mut AdminAction, exists: impl Fn(&PartitionName) 
 pub fn drop_topic(scenario: &mut Scenario, topic: &str) {
     scenario.topology.topics.retain(|it| it.name != topic);
     scenario.workload.retain_mut(|actor| match actor {
-        Actor::Program(_) => true,
-        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => true,
-        Actor::Producer(it) => it.topic != topic,
-        Actor::ShareConsumer(it) => it.topic != topic,
-        Actor::Consumer(it) => {
-            let read_others = it.topics.len() > 1;
-            it.topics.retain(|name| name != topic);
-            let reads = read_others || !it.topics.is_empty() || it.pattern.is_some() || it.topic.is_some();
-            it.topic.as_deref() != Some(topic) && (reads || it.group.is_none())
-        }
-        Actor::Processor(it) => {
-            it.from.retain(|name| name != topic);
-            it.to != topic && !it.from.is_empty()
-        }
         Actor::Admin(it) => {
             it.steps.retain_mut(|step| !is_about(&mut step.act, topic));
             it.ops.retain_mut(|act| !is_about(act, topic));
             true
         }
+        other => other.drop_topic(topic),
     });
     scenario.properties.retain(|it| it.topic.as_deref() != Some(topic));
     let hits = |part: &Part<'_>| matches!(part, Part::Topic(Some(hit)) if hit == topic);
@@ -144,14 +129,8 @@ pub fn drop_topic(scenario: &mut Scenario, topic: &str) {
 
 /// Removes the actions of operators that name a group without clients. Returns the groups that have some.
 pub fn drop_groups(scenario: &mut Scenario) -> Vec<String> {
-    let groups = scenario.workload.iter().filter_map(|actor| match actor {
-        Actor::Consumer(it) => it.group.clone(),
-        Actor::ShareConsumer(it) => Some(it.group.clone()),
-        Actor::Processor(it) => Some(it.name.clone()),
-        Actor::Producer(_) | Actor::Admin(_) | Actor::Program(_) => None,
-        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => None,
-    });
-    let groups: Vec<String> = groups.collect();
+    let groups: Vec<String> =
+        scenario.workload.iter().filter_map(|actor| actor.group()).map(String::from).collect();
     let is_there = |action: &mut AdminAction| {
         let parts = action.parts();
         !parts.iter().any(|(_, part)| matches!(part, operations::Part::Group(it) if !groups.contains(it)))

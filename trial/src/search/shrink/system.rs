@@ -64,7 +64,7 @@ impl System {
             return false;
         }
         // `verify` would fail without a program, or with fewer records, but for another reason.
-        if candidate.verify.is_some() || self.clients.iter().any(|it| matches!(it, Actor::Program(_))) {
+        if candidate.verify.is_some() || self.clients.iter().any(|it| it.is_program()) {
             return candidate.topology == self.topology && candidate.workload == self.clients;
         }
         let known = |now: &Actor| {

@@ -5,7 +5,8 @@
 //! - `services`: decides that, with `catalog`, `recipes` and `local`.
 //! - `volumes`, `readiness`: the volumes of a program, and when it starts.
 //! - `supervision`: how it is stopped and restarted.
-//! - `traffic`: the load, the stubs and `verify`.
+//! - `traffic`: the load and `verify`.
+//! - `stubs`: the stand-ins for outside APIs.
 //! - `secrets`: what stays out of the scenario.
 //! - `cluster`, `advertised`: the brokers, and which of their addresses mislead clients.
 //! - `text`: the file.
@@ -20,6 +21,7 @@ mod volumes;
 mod readiness;
 mod supervision;
 mod traffic;
+mod stubs;
 mod secrets;
 mod cluster;
 mod advertised;
@@ -38,7 +40,7 @@ use trial_serve::existing::{
 
 use local::Folder;
 pub use member::ServiceLine;
-use member::{Member, MemberKind};
+use member::{Destination, Member, MemberKind};
 pub use options::StackOptions;
 
 use super::{existing::DescribedScenario, programs};
@@ -78,6 +80,8 @@ struct Stack<'a> {
     beside: String,
     files: BTreeMap<String, String>,
     members: Vec<Member>,
+    /// Built-in nodes at which the load must arrive, each with its description.
+    built_in_destinations: Vec<(String, Destination)>,
     notes: Vec<String>,
 }
 
@@ -92,8 +96,8 @@ pub fn describe(
     let place =
         Some(request.file.with_file_name(&name)).filter(|it| folder.inside(it).is_some()).unwrap_or(name);
     let beside = folder.inside(&place).unwrap_or_default();
-    let (files, members, notes) = Default::default();
-    let mut stack = Stack { options, services, folder, beside, files, members, notes };
+    let (files, members, built_in_destinations, notes) = Default::default();
+    let mut stack = Stack { options, services, folder, beside, files, members, built_in_destinations, notes };
     for service in services {
         let member = stack.member_of(service)?;
         stack.members.push(member);

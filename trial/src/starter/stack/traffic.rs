@@ -1,4 +1,4 @@
-//! What drives and judges a stack: the stubs, the load, and `verify`.
+//! What drives and judges a stack: the load, and `verify`.
 
 use std::path::Path;
 
@@ -15,67 +15,29 @@ use crate::{report::commands::quoted, starter::programs::words_of};
 
 pub const PRODUCER: MemberKind = MemberKind::BuiltIn("producer");
 const CLIENT: MemberKind = MemberKind::BuiltIn("http_client");
-const STUB: MemberKind = MemberKind::BuiltIn("http_stub");
 /// A consumer with `auto.offset.reset=latest` misses what is sent before its group has formed.
 const BEGINS: &str = "8s";
 
-fn url_of(option: &str, text: &str) -> Result<Url, String> {
+pub(super) fn url_of(option: &str, text: &str) -> Result<Url, String> {
     let whole = if text.contains("://") { text.into() } else { format!("http://{text}") };
     Url::parse(&whole).map_err(|why| format!("{option} speaks plain HTTP: {why}"))
 }
 
-fn is_local(url: &Url) -> bool {
+pub(super) fn is_local(url: &Url) -> bool {
     ["localhost", "127.0.0.1", "0.0.0.0"].contains(&url.host.as_str())
 }
 
-fn json_or_text(text: &str) -> Value {
+pub(super) fn json_or_text(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|_| text.into())
 }
 
 impl Stack<'_> {
     /// The member that has a host name, or a port on localhost.
-    fn server_at(&self, url: &Url) -> Option<usize> {
+    pub(super) fn server_at(&self, url: &Url) -> Option<usize> {
         match is_local(url) {
             true => self.members.iter().position(|it| it.ports.iter().any(|it| it.0 == url.port)),
             false => self.position("", &url.host).ok(),
         }
-    }
-
-    pub(super) fn add_stubs(&mut self) -> Result<(), String> {
-        self.options.stub.iter().chain(&self.options.arrives_stub).try_for_each(|it| self.stub(it).map(drop))
-    }
-
-    /// Adds the stub for `HOST[:PORT][=BODY]`, unless it exists. Returns its name.
-    fn stub(&mut self, text: &str) -> Result<String, String> {
-        let (address, body) = text.split_once('=').map_or((text, None), |it| (it.0, Some(it.1)));
-        let (scheme, address) = address.split_once("://").unwrap_or(("http", address));
-        let mut url = url_of("--stub", &format!("{}://{address}", scheme.trim_end_matches('s')))?;
-        if scheme == "https" && !address.contains(':') {
-            url.port = 443;
-        }
-        let nth = self.server_at(&url).unwrap_or(self.members.len());
-        if nth == self.members.len() {
-            let is_name = !is_local(&url) && !url.host.contains('.');
-            let mut new =
-                Member::absent(&self.free_name(if is_name { &url.host } else { "stub" }), String::new());
-            new.ports.extend(is_local(&url).then_some((url.port, url.port)));
-            new.hosts.extend((!is_name && !is_local(&url)).then(|| url.host.clone()));
-            self.members.push(new);
-        }
-        let member = &mut self.members[nth];
-        if member.kind != STUB {
-            let is_meant =
-                |it: &&(u16, u16)| if is_local(&url) { it.0 == url.port } else { !address.contains(':') };
-            let port = member.ports.iter().find(is_meant).map_or(url.port, |it| it.1);
-            let shown = if is_local(&url) { url.port } else { port };
-            let became =
-                format!("a stub for {scheme}://{}:{shown}, which is sometimes slow or fails", url.host);
-            let Member { name, hosts, ports, .. } = std::mem::take(member);
-            let faults = json!({ "port": port, "https": scheme == "https", "slow": { "chance": 0.01, "by": "5s" }, "fails": { "chance": 0.02 } });
-            *member = Member { hosts, ports, fields: given(faults), ..Member::new(&name, STUB, became) };
-            body.into_iter().for_each(|it| member.set("body", json_or_text(it)));
-        }
-        Ok(member.name.clone())
     }
 
     /// The URL with the name and the port of its program, which is not ready before that port is open.
@@ -263,9 +225,7 @@ impl Stack<'_> {
             let url = self.aim("--arrives-url", url)?;
             all.push((url.clone(), at("url", &url)));
         }
-        for address in &options.arrives_stub {
-            all.push((format!("the requests to {address}"), at("stub", &self.stub(address)?)));
-        }
+        all.append(&mut self.built_in_destinations);
         let texts = options.or_containing.iter().map(|it| json!({ "containing": it }));
         let other_endings =
             Vec::from_iter(texts.chain(options.or_topic.iter().map(|it| json!({ "topic": it }))));

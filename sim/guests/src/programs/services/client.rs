@@ -19,7 +19,7 @@ use trial_services::{
 use super::{Addresses, ServiceStep};
 use crate::{
     judge::served::{RequestCounts, RequestTotals},
-    scenario::{peaks::paced, services::HttpClient, values::Span},
+    scenario::{peaks::paced, values::Span, workload::http_client::HttpClient},
     words::grouped,
     world::network::{Arrival, Segment, StreamEnd},
 };

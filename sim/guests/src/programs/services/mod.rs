@@ -1,14 +1,16 @@
 //! The built-in nodes that speak HTTP. They are state machines without a process, and use the programs' network.
 //!
 //! - `client`: the load of an `http_client`.
-//! - `server`: the connections of a stub or a schema registry.
-//! - `stub`: the faults of a stub.
+//! - `server`: the connections of an HTTP server.
 //! - `https`: its TLS.
+//! - `handler`: what it does with a request. `stub` and `registry` are handlers.
 
 mod client;
 mod server;
-mod stub;
 pub mod https;
+mod handler;
+mod stub;
+mod registry;
 
 use std::ops::Range;
 
@@ -20,12 +22,12 @@ use trial_model::{
     time::{Instant, Now},
     units::NodeId,
 };
-use trial_services::{client::SentRequest, registry::Registry, stub::ServedRequest};
+use trial_services::{client::SentRequest, registry::Registry};
 
 pub use self::client::LoadClient;
 use self::{
-    server::{Handler, HttpServer},
-    stub::FaultyStub,
+    handler::{Handler, ServedRequest},
+    server::HttpServer,
 };
 use super::addresses::Addresses;
 use crate::{
@@ -76,31 +78,27 @@ impl Services {
         addresses: &Addresses,
         inputs: &Inputs,
     ) -> Result<Services, String> {
-        let server = |port, certified, handler| {
-            ServiceRole::Server(Box::new(HttpServer::new(port, certified, handler)))
-        };
         let mut all = Vec::new();
         for client in scenario.clients() {
-            let role = match &scenario.workload[client.actor] {
+            let actor = &scenario.workload[client.actor];
+            let server = |handler: Box<dyn Handler>| {
+                let endpoint = actor.endpoint().expect("an HTTP server has an endpoint");
+                let certified = endpoint.https.then(|| scenario.host_names(&client));
+                ServiceRole::Server(Box::new(HttpServer::new(endpoint.port, certified, handler)))
+            };
+            let role = match actor {
                 Actor::HttpClient(it) => {
                     let load = LoadClient::new(it, seed, addresses, inputs.of(client.actor));
                     ServiceRole::Client(Box::new(
                         load.map_err(|why| format!("{} cannot send: {why}", it.name))?,
                     ))
                 }
-                Actor::HttpStub(it) => {
-                    let (port, certified) =
-                        if it.https { (443, Some(scenario.host_names(&client))) } else { (80, None) };
-                    server(
-                        it.port.unwrap_or(port),
-                        certified,
-                        Handler::Stub(Box::new(FaultyStub::new(it, seed))),
-                    )
+                Actor::HttpStub(it) => server(Box::new(stub::FaultyStub::new(it, seed))),
+                Actor::SchemaRegistry(_) => server(Box::new(inputs.registry.clone())),
+                other => {
+                    assert!(!other.is_service(), "`{}` needs a state machine", other.key());
+                    continue;
                 }
-                Actor::SchemaRegistry(it) => {
-                    server(it.port.unwrap_or(8081), None, Handler::Registry(inputs.registry.clone()))
-                }
-                _ => continue,
             };
             all.push(Service { node: client.id, name: client.name, role, unread: Vec::new() });
         }
@@ -109,10 +107,8 @@ impl Services {
 
     pub fn reseed(&mut self, seed: u64) {
         for service in &mut self.all {
-            if let ServiceRole::Server(server) = &mut service.role
-                && let Handler::Stub(stub) = &mut server.handler
-            {
-                stub.rng = trial_model::rng::Rng::named(seed, &format!("stub/{}", service.name));
+            if let ServiceRole::Server(server) = &mut service.role {
+                server.handler.reseed(seed);
             }
         }
     }
@@ -137,20 +133,19 @@ impl Services {
         if let ServiceRole::Client(load) = &mut self.of(node)?.role { Some(load) } else { None }
     }
 
-    /// The requests that took effect at an `http_stub`.
+    /// The requests that took effect at a server.
     pub fn served_by(&self, name: &str) -> Option<(NodeId, &[ServedRequest])> {
         let it = self.all.iter().find(|it| it.name == name)?;
-        if let Handler::Stub(faulty) = it.handler()? { Some((it.node, &faulty.stub.served)) } else { None }
+        Some((it.node, it.handler()?.served()))
     }
 
     /// When a stub was first slow or failed.
     pub fn first_stub_fault(&self) -> Option<Instant> {
-        let hit = |it: &Service| if let Handler::Stub(stub) = it.handler()? { stub.first_hit } else { None };
-        self.all.iter().filter_map(hit).min()
+        self.all.iter().filter_map(|it| it.handler()?.first_fault()).min()
     }
 
     pub fn registry(&self) -> Option<&Registry> {
-        self.all.iter().find_map(|it| if let Handler::Registry(it) = it.handler()? { Some(it) } else { None })
+        self.all.iter().find_map(|it| it.handler()?.registry())
     }
 
     /// Until when requests are in flight. A request that only repeats an earlier one, as a health check does, is left out.
@@ -245,8 +240,8 @@ impl Services {
 }
 
 impl Service {
-    fn handler(&self) -> Option<&Handler> {
-        if let ServiceRole::Server(it) = &self.role { Some(&it.handler) } else { None }
+    fn handler(&self) -> Option<&dyn Handler> {
+        if let ServiceRole::Server(it) = &self.role { Some(&*it.handler) } else { None }
     }
 
     fn deadline(&self) -> Option<Instant> {

@@ -1,9 +1,6 @@
-//! The connections of a stub or a schema registry. Each has one request in progress at a time.
+//! The connections of a built-in HTTP server. Each has one request in progress at a time.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
     event::Event,
@@ -11,33 +8,23 @@ use trial_model::{
     printable::printable,
     time::Instant,
 };
-use trial_services::{
-    http::{CONTINUE, Parser, Request, Response},
-    registry::Registry,
-};
+use trial_services::http::{CONTINUE, Parser, Request, Response};
 
 use super::{
     ServiceStep,
+    handler::{HandledRequest, Handler, RequestFate},
     https::TlsSession,
-    stub::{FaultyStub, RequestFate},
 };
 use crate::{
     words::grouped,
     world::network::{Arrival, Segment, StreamEnd, client_of},
 };
 
-/// The time from a request to its response, unless the scenario says otherwise.
-pub const LATENCY: Duration = Duration::from_millis(1);
 /// So many different troubles of a server are reported.
 const MOST_TROUBLES: usize = 4;
 
-pub enum Handler {
-    Stub(Box<FaultyStub>),
-    Registry(Registry),
-}
-
 pub struct HttpServer {
-    pub handler: Handler,
+    pub handler: Box<dyn Handler>,
     pub busy_until: Instant,
     port: u16,
     /// The names in its certificate, with HTTPS.
@@ -72,7 +59,7 @@ pub fn requests(count: u64) -> String {
 }
 
 impl HttpServer {
-    pub fn new(port: u16, certified: Option<Vec<String>>, handler: Handler) -> HttpServer {
+    pub fn new(port: u16, certified: Option<Vec<String>>, handler: Box<dyn Handler>) -> HttpServer {
         let (connections, in_progress, seen, troubles) = Default::default();
         HttpServer {
             handler,
@@ -138,16 +125,8 @@ impl HttpServer {
 
     /// Its totals, and its troubles.
     pub fn lines(&self) -> Vec<String> {
-        let totals = match &self.handler {
-            Handler::Stub(it) => it.totals(),
-            Handler::Registry(it) => match (1..).take_while(|id| it.schema(*id).is_some()).count() {
-                1 => ", 1 schema".into(),
-                count => format!(", {count} schemas"),
-            },
-        };
-        let is_plain_stub = matches!(self.handler, Handler::Stub(_)) && self.certified.is_none();
-        let advice = (is_plain_stub && !self.troubles.is_empty())
-            .then(|| r#"a stub has the keys "port" and "https""#.into());
+        let totals = self.handler.totals();
+        let advice = self.handler.advice().filter(|_| self.certified.is_none() && !self.troubles.is_empty());
         [requests(self.requests) + &totals].into_iter().chain(self.troubles.clone()).chain(advice).collect()
     }
 
@@ -186,10 +165,7 @@ impl HttpServer {
     }
 
     fn begin(&mut self, id: ConnectionId, request: Request, step: &ServiceStep<'_>) {
-        let fate = match &mut self.handler {
-            Handler::Stub(it) => it.draw(step.now, step.chaos.contains(&step.now)),
-            Handler::Registry(_) => RequestFate { after: LATENCY, ..RequestFate::default() },
-        };
+        let fate = self.handler.draw(step.now, step.chaos.contains(&step.now));
         let hash = blake3::Hasher::new().update(request.target.as_bytes()).update(&request.body).finalize();
         if self.seen.insert(hash.into()) || step.now < step.chaos.end {
             self.busy_until = self.busy_until.max(step.now + fate.before + fate.after);
@@ -199,18 +175,9 @@ impl HttpServer {
     }
 
     fn handle(&mut self, id: ConnectionId, request: Request, fate: &RequestFate, step: &mut ServiceStep<'_>) {
-        let (response, details, troubles) = match &mut self.handler {
-            Handler::Stub(it) => {
-                let (response, details) = it.handle(step.now, client_of(id), &request, fate);
-                (response, details, Vec::new())
-            }
-            Handler::Registry(it) => {
-                let (response, notes) = (it.handle(&request), it.take_notes());
-                (Some(response), notes.join("; "), notes)
-            }
-        };
-        let is_trouble = |note: &String| note.starts_with("not ") || note.starts_with("rejected");
-        troubles.into_iter().filter(is_trouble).for_each(|it| self.note(it));
+        let HandledRequest { response, details, troubles } =
+            self.handler.handle(step.now, client_of(id), &request, fate);
+        troubles.into_iter().for_each(|it| self.note(it));
         let line = format!("{} {}", request.method, crate::words::shortened(&request.target, 200));
         step.effects.note(served(id, &line, response.as_ref().map(|it| it.status), &details));
         self.in_progress.insert((step.now + fate.after, id), (request, Progress::Handled(response)));

@@ -45,7 +45,7 @@ fn ending(it: &mut Checker<'_>, entry: &Arrives, at: JsonLocation<'_>) {
     let scenario = it.scenario;
     if let Some(name) = &entry.on {
         let clients = scenario.clients();
-        let programs = clients.iter().filter(|it| matches!(scenario.workload[it.actor], Actor::Program(_)));
+        let programs = clients.iter().filter(|it| scenario.workload[it.actor].is_program());
         let names: Vec<&str> = programs.map(|it| it.name.as_str()).collect();
         known(it, "instance of a program", name, &names, at.key("on"));
         if entry.command().is_none() {
@@ -85,17 +85,12 @@ fn destination(it: &mut Checker<'_>, entry: &Arrives, at: JsonLocation<'_>) {
             );
         }
         Some(Destination::Stub(name)) => {
-            let stubs: Vec<&str> =
-                workload.iter().filter(|it| matches!(it, Actor::HttpStub(_))).map(Actor::name).collect();
-            known(it, "`http_stub`", name, &stubs, at.key("stub"));
+            let stubs: Vec<&str> = workload.iter().filter(|it| it.about().is_stub).map(Actor::name).collect();
+            known(it, &Actor::stub_keys(), name, &stubs, at.key("stub"));
         }
         // Programs may create the topic, so only a run shows whether it exists.
         Some(Destination::Topic(topic)) => {
-            let writer = workload.iter().find(|actor| match actor {
-                Actor::Producer(it) => it.topic == topic,
-                Actor::Processor(it) => it.to == topic,
-                _ => false,
-            });
+            let writer = workload.iter().find(|actor| actor.output_topic() == Some(topic));
             if let Some(writer) = writer {
                 let title = format!("the built-in client `{}` writes `{topic}`", writer.name());
                 it.report_at(at.key("topic"), title, "name a topic that only your programs write");

@@ -72,16 +72,8 @@ impl<'a> Index<'a> {
             }
         }
         for actor in &scenario.workload {
-            match actor {
-                Actor::Producer(producer) => it.has_transactions |= producer.transactions.is_some(),
-                Actor::Consumer(consumer) => it.groups.extend(consumer.group.as_deref()),
-                Actor::ShareConsumer(member) => drop(it.groups.insert(&member.group)),
-                Actor::Processor(processor) => {
-                    it.groups.insert(&processor.name);
-                    it.has_transactions |= processor.guarantee == Guarantee::ExactlyOnce;
-                }
-                _ => {}
-            }
+            it.has_transactions |= actor.has_transactions();
+            it.groups.extend(actor.group());
         }
         for (nth, actor) in scenario.workload.iter().enumerate() {
             // By mistake, a file may ask for billions of processes, or for none. That is reported elsewhere.

@@ -95,8 +95,7 @@ fn wait(it: &mut Checker<'_>, limits: &WaitLimits, at: JsonLocation<'_>) {
     let Some(name) = client else { return };
     let at = at.key("client");
     let scenario = it.scenario;
-    let sends =
-        |actor: &&Actor| matches!(actor, Actor::Producer(_) | Actor::Processor(_) | Actor::Program(_));
+    let sends = |actor: &&Actor| actor.output_topic().is_some() || actor.is_program();
     let senders = || actors(scenario).filter(sends);
     match senders().find(|actor| actor.name() == name) {
         Some(Actor::Producer(producer)) if producer.acks == Acks::None => {
@@ -150,12 +149,9 @@ fn actors(scenario: &Scenario) -> impl Iterator<Item = &Actor> {
 /// The consumer groups, and the consumers without a group.
 fn readers<'a>(it: &Checker<'a>) -> impl Iterator<Item = String> + use<'a> {
     actors(it.scenario).flat_map(|actor| match actor {
-        Actor::Processor(processor) => vec![processor.name.clone()],
-        Actor::ShareConsumer(member) => vec![member.group.clone()],
-        Actor::Consumer(consumer) => match &consumer.group {
-            Some(group) => vec![group.clone()],
-            None => (0..consumer.count).map(|nth| actor.process(nth)).collect(),
-        },
-        _ => Vec::new(),
+        Actor::Consumer(consumer) if consumer.group.is_none() => {
+            (0..consumer.count).map(|nth| actor.process(nth)).collect()
+        }
+        _ => Vec::from_iter(actor.group().map(String::from)),
     })
 }

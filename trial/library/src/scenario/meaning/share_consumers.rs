@@ -36,11 +36,8 @@ pub fn check(it: &mut Checker<'_>, member: &ShareConsumer, at: JsonLocation<'_>)
         );
     }
     it.needs_topic(&member.topic, at.key("topic"), &format!("`{name}` cannot read: "));
-    let is_consumer_group = |actor: &Actor| match actor {
-        Actor::Consumer(it) => it.group.as_ref() == Some(&member.group),
-        Actor::Processor(it) => it.name == member.group,
-        _ => false,
-    };
+    let is_consumer_group =
+        |actor: &Actor| actor.group() == Some(&*member.group) && !matches!(actor, Actor::ShareConsumer(_));
     if member.group.trim().is_empty() || member.group.len() > 249 {
         it.report_at(at.key("group"), format!("the group of `{name}` needs a name"), "1 to 249 characters");
     } else if scenario.workload.iter().any(is_consumer_group) {

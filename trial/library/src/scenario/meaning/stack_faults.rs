@@ -12,9 +12,8 @@ use crate::scenario::{
 /// A kind of node, and its description.
 type Target = (fn(&Actor) -> bool, &'static str);
 
-const PROGRAM: Target = (|it| matches!(it, Actor::Program(_)), "a program");
-const LOAD: Target =
-    (|it| matches!(it, Actor::Producer(_) | Actor::HttpClient(_)), "a producer or an `http_client`");
+const PROGRAM: Target = (Actor::is_program, "a program");
+const LOAD: Target = (|it| it.rate().is_some(), "a producer or an `http_client`");
 const SERVICE: Target = (|it| !it.is_load(), "a program, a stub or a schema registry");
 
 pub fn check(it: &mut Checker<'_>, fault: &Fault, at: JsonLocation<'_>) {

@@ -79,15 +79,8 @@ pub fn check_partitions(it: &mut Checker<'_>, total: u64, at: JsonLocation<'_>) 
 /// Reports an internal topic that a client needs, and that is too large to be created. `at` is the configuration `broker`.
 pub(super) fn internal_topics(it: &mut Checker<'_>, broker: &BrokerConfig, at: JsonLocation<'_>) {
     let workload = &it.scenario.workload;
-    let has_group = |actor: &Actor| match actor {
-        Actor::Consumer(consumer) => consumer.group.is_some(),
-        other => matches!(other, Actor::Processor(_) | Actor::ShareConsumer(_)),
-    };
-    let has_transactions = |actor: &Actor| match actor {
-        Actor::Producer(producer) => producer.transactions.is_some(),
-        Actor::Processor(processor) => processor.guarantee == Guarantee::ExactlyOnce,
-        _ => false,
-    };
+    let has_group = |actor: &Actor| actor.group().is_some();
+    let has_transactions = |actor: &Actor| actor.has_transactions();
     // The last number is that of the settings with which brokers create the topic.
     let topics = [
         (

@@ -6,6 +6,7 @@ use trial_model::{
     config::{ConsumerConfig, ProducerConfig},
     producer::MOST_IN_FLIGHT,
 };
+use trial_sim::scenario::workload::mistakes::{Mistake, PathSegment};
 
 use super::{Checker, Problem, config, groups, operations, processors, transactions};
 use crate::scenario::{
@@ -15,7 +16,7 @@ use crate::scenario::{
 };
 
 /// The largest number of processes of one actor.
-pub const PROCESSES: u32 = 1_000;
+pub const PROCESSES: u32 = Actor::MAX_COUNT;
 /// The largest number of all clients' processes. The next ids are those of the clients that every run has.
 const ALL_PROCESSES: u64 = 9_000;
 
@@ -34,6 +35,7 @@ pub fn check(it: &mut Checker<'_>) {
         let at = it.root.key("workload").nth(i).variant();
         name(it, actor, at, i);
         super::input::check(it, actor, at);
+        scenario.mistakes_of(i).into_iter().for_each(|mistake| report(it, mistake, at));
         match actor {
             Actor::Producer(producer) => check_producer(it, producer, at),
             Actor::Consumer(consumer) => check_consumer(it, consumer, at),
@@ -41,11 +43,22 @@ pub fn check(it: &mut Checker<'_>) {
             Actor::Admin(admin) => operations::check(it, admin, at),
             Actor::Processor(processor) => processors::check(it, processor, at),
             Actor::Program(program) => super::programs::check(it, program, at),
-            Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {
-                super::services::check(it, i, at)
-            }
+            service if service.is_service() => super::services::check(it, i, at),
+            _ => {}
         }
     }
+}
+
+/// Reports what an actor has found wrong with itself. `entry` is the actor in the file.
+fn report(it: &mut Checker<'_>, mistake: Mistake, entry: JsonLocation<'_>) {
+    let at = mistake.at.0.iter().fold(entry, |at, segment| match segment {
+        PathSegment::Key(key) => at.key(key),
+        PathSegment::Nth(nth) => at.nth(*nth),
+    });
+    let nearest = mistake
+        .misspelling
+        .and_then(|wrong| it.suggest(&wrong.word, wrong.choices.iter().map(String::as_str)));
+    it.report(Problem::new(mistake.title, at.bytes(), mistake.label).with_help(nearest.or(mistake.help)));
 }
 
 /// Reports a client name that another client has, or that selects other nodes.

@@ -35,7 +35,7 @@ const DEFAULT: &str = "<default>";
 const USERS: [&str; 2] = ["ann", "bob"];
 
 fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
-    for user in scenario.workload.iter_mut().filter_map(user_of) {
+    for user in scenario.workload.iter_mut().filter_map(|actor| actor.parts().user) {
         if !dice.one_in(4) {
             *user = Some(dice.one(&USERS).into());
         }
@@ -60,18 +60,6 @@ fn add(scenario: &mut Scenario, drawing: &Drawing<'_>, dice: &mut Dice) {
         let steps = (0..dice.between(1, 3)).map(|_| step(dice.one(&entities), has_threads, drawing, dice));
         let operator = admin("quota-ops", steps);
         scenario.workload.push(operator);
-    }
-}
-
-fn user_of(actor: &mut Actor) -> Option<&mut Option<String>> {
-    match actor {
-        Actor::Producer(it) => Some(&mut it.user),
-        Actor::Consumer(it) => Some(&mut it.user),
-        Actor::Admin(it) => Some(&mut it.user),
-        Actor::Processor(it) => Some(&mut it.user),
-        Actor::ShareConsumer(it) => Some(&mut it.user),
-        Actor::Program(_) => None,
-        Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => None,
     }
 }
 

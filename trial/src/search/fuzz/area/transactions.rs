@@ -267,8 +267,7 @@ mod tests {
                 match actor {
                     Actor::Producer(it) => writes |= it.transactions.is_some(),
                     Actor::Consumer(it) => reads |= it.config.contains_key("isolation.level"),
-                    Actor::Admin(_) | Actor::Processor(_) | Actor::Program(_) | Actor::ShareConsumer(_) => {}
-                    Actor::HttpClient(_) | Actor::HttpStub(_) | Actor::SchemaRegistry(_) => {}
+                    _ => {}
                 }
             }
             assert!(writes && reads, "{scenario:?}");

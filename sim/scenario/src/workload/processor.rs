@@ -7,9 +7,12 @@ use serde::{Deserialize, Serialize};
 use trial_model::processor::{ProcessingGuarantee, changelog_topic};
 
 use super::{
+    AboutActor, ActorKind, ActorParts, RunsAs,
+    consumer::{CommitPolicy, Consumer, Start},
+};
+use crate::scenario::{
     file::{Config, one},
     values::Span,
-    workload::{CommitPolicy, Consumer, Start},
 };
 
 /// Applications that write a result to a topic for each record that they read.
@@ -50,6 +53,57 @@ pub struct Processor {
     /// Kafka configuration of its producer, such as `"transaction.timeout.ms": 5000`.
     #[serde(default, skip_serializing_if = "Config::is_empty")]
     pub producer_config: Config,
+}
+
+impl ActorKind for Processor {
+    fn about() -> AboutActor {
+        AboutActor { runs_as: RunsAs::Model, is_load: true, is_stub: false }
+    }
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn count(&self) -> u32 {
+        self.count
+    }
+
+    fn user(&self) -> Option<&str> {
+        self.user.as_deref()
+    }
+
+    fn group(&self) -> Option<&str> {
+        Some(&self.name)
+    }
+
+    fn output_topic(&self) -> Option<&str> {
+        Some(&self.to)
+    }
+
+    fn has_transactions(&self) -> bool {
+        self.guarantee == Guarantee::ExactlyOnce
+    }
+
+    fn producer_config(&self) -> Option<&Config> {
+        Some(&self.producer_config)
+    }
+
+    fn consumer_config(&self) -> Option<&Config> {
+        Some(&self.consumer_config)
+    }
+
+    fn parts(&mut self) -> ActorParts<'_> {
+        ActorParts {
+            user: Some(&mut self.user),
+            count: Some(&mut self.count),
+            configs: vec![&mut self.consumer_config, &mut self.producer_config],
+        }
+    }
+
+    fn drop_topic(&mut self, topic: &str) -> bool {
+        self.from.retain(|name| name != topic);
+        self.to != topic && !self.from.is_empty()
+    }
 }
 
 /// What an application promises about its results.

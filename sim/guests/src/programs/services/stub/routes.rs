@@ -3,19 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use trial_services::http::{Headers, Request, Response};
 
-use crate::http::{Headers, Request, Response};
-
-/// A request that took effect.
-#[derive(Clone, Debug)]
-pub struct ServedRequest {
-    /// Nanoseconds of the run.
-    pub at: u64,
-    pub peer: u32,
-    pub request: Request,
-    /// The faults that it met.
-    pub details: String,
-}
+use super::ServedRequest;
 
 pub struct Route {
     /// `None` matches every method.
@@ -152,5 +142,39 @@ fn fill(value: &mut Value, request: &Value, sequence: u64) {
         Value::Array(all) => all.iter_mut().for_each(|it| fill(it, request, sequence)),
         Value::Object(all) => all.values_mut().for_each(|it| fill(it, request, sequence)),
         _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_services::http::Parser;
+
+    use super::*;
+
+    /// A request whose body is sent in these chunks of `aws-chunked`, as the parser returns it.
+    fn parsed(chunks: &[&str]) -> Request {
+        let body: String =
+            chunks.iter().chain(&[""]).map(|it| format!("{:x}\r\n{it}\r\n", it.len())).collect();
+        let headers =
+            vec![("Content-Encoding".into(), "aws-chunked".into()), ("Idempotency-Key".into(), "k".into())];
+        let mut parser = Parser::default();
+        parser.push(
+            &Request { method: "POST".into(), target: "/".into(), headers, body: body.into() }.to_bytes(),
+        );
+        parser.request().expect("it is HTTP").expect("it is complete")
+    }
+
+    #[test]
+    fn a_stub_reads_fields_and_compares_requests_after_decoding() {
+        let body = json!({ "of": "{/order}" });
+        let route =
+            Route { method: None, path: "*".into(), status: 200, headers: Vec::new(), body, effect: None };
+        let mut stub = Stub::new(vec![route], "Idempotency-Key".into());
+        let mut post = |chunks: &[&str]| {
+            stub.handle(ServedRequest { at: 0, peer: 1, request: parsed(chunks), details: String::new() }, 0)
+        };
+        assert_eq!(post(&[r#"{"order":710000001}"#]).0.body, br#"{"of":710000001}"#);
+        assert_eq!(post(&[r#"{"order":"#, "710000001}"]).1, Handling::Replayed);
+        assert_eq!(post(&["{}"]).1, Handling::KeyMismatch);
     }
 }

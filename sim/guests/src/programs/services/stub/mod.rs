@@ -1,4 +1,6 @@
-//! The latency and the faults of an `http_stub`, drawn from the seed.
+//! The latency and the faults of an `http_stub`, drawn from the seed. `routes` decides its responses.
+
+mod routes;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -6,44 +8,32 @@ use trial_model::{printable::printable, rng::Rng, time::Instant, units::NodeId};
 use trial_services::{
     client::excerpt,
     http::{Request, Response},
-    stub::{Handling, Route, ServedRequest, Stub, error},
 };
 
-use super::server::LATENCY;
+use self::routes::{Handling, Route, Stub, error};
+use super::handler::{HandledRequest, Handler, LATENCY, RequestFate, ServedRequest};
 use crate::{
     scenario::{
-        services::{HttpStub, StubMoment, StubRoute},
         values::{Chance, Span, Spread},
+        workload::http_stub::{HttpStub, StubMoment, StubRoute},
     },
     words::grouped,
     world::latency::Latency,
 };
 
 pub struct FaultyStub {
-    pub stub: Stub,
+    stub: Stub,
     config: HttpStub,
-    pub rng: Rng,
+    rng: Rng,
     handled: BTreeMap<Handling, u64>,
     delayed: u64,
     failed: u64,
     /// When `slow` or `fails` first hit a request.
-    pub first_hit: Option<Instant>,
+    first_hit: Option<Instant>,
     /// The first request that no route has matched.
     unrouted: Option<String>,
     /// The `Content-Encoding` of the first body that it could not decode.
     unreadable: Option<String>,
-}
-
-/// What will happen to a request.
-#[derive(Default)]
-pub struct RequestFate {
-    /// The time until it is handled.
-    pub before: Duration,
-    /// The time from then to its response.
-    pub after: Duration,
-    pub fails: Option<StubMoment>,
-    /// Its faults in words.
-    pub faults: Vec<String>,
 }
 
 impl FaultyStub {
@@ -64,7 +54,7 @@ impl FaultyStub {
         FaultyStub {
             stub: Stub::new(routes.collect(), header.into()),
             config: config.clone(),
-            rng: Rng::named(seed, &format!("stub/{}", config.name)),
+            rng: rng_of(config, seed),
             handled: BTreeMap::new(),
             delayed: 0,
             failed: 0,
@@ -74,7 +64,23 @@ impl FaultyStub {
         }
     }
 
-    pub fn draw(&mut self, now: Instant, is_chaos: bool) -> RequestFate {
+    fn failure(&self) -> Option<Response> {
+        let fails = self.config.fails.filter(|it| !it.reset)?;
+        Some(error(fails.status.unwrap_or(500), "a simulated failure"))
+    }
+
+    fn duration(&mut self, it: Spread) -> Duration {
+        Latency::new(it.min.0, it.mean.0, it.max.0).draw(&mut self.rng)
+    }
+
+    fn moment(&mut self, chance: Chance, when: Option<StubMoment>) -> Option<StubMoment> {
+        let drawn = self.rng.pick(&[StubMoment::Before, StubMoment::After]).copied();
+        when.or(drawn).filter(|_| self.rng.chance(chance.0))
+    }
+}
+
+impl Handler for FaultyStub {
+    fn draw(&mut self, now: Instant, is_chaos: bool) -> RequestFate {
         let HttpStub { latency, slow, fails, .. } = self.config;
         let mut fate =
             RequestFate { after: latency.map_or(LATENCY, |it| self.duration(it)), ..RequestFate::default() };
@@ -93,7 +99,7 @@ impl FaultyStub {
         if let Some(fails) = fails.filter(|_| is_chaos)
             && let Some(moment) = self.moment(fails.chance, fails.when)
         {
-            fate.fails = Some(moment);
+            (fate.fails, fate.is_lost) = (true, moment == StubMoment::Before);
             fate.faults.push(match self.failure() {
                 Some(response) => format!("`fails` responded with {}", response.status),
                 None => "`fails` reset the connection".into(),
@@ -104,16 +110,15 @@ impl FaultyStub {
         fate
     }
 
-    /// The response, or `None` for a reset; and the details for the event.
-    pub fn handle(
+    fn handle(
         &mut self,
         now: Instant,
         peer: NodeId,
         request: &Request,
         fate: &RequestFate,
-    ) -> (Option<Response>, String) {
+    ) -> HandledRequest {
         let (mut response, mut handling) = (self.failure(), Handling::NoEffect);
-        if fate.fails != Some(StubMoment::Before) {
+        if !fate.is_lost {
             let new = ServedRequest {
                 at: now.0,
                 peer: peer.0,
@@ -122,7 +127,7 @@ impl FaultyStub {
             };
             let handled = self.stub.handle(new, (now + fate.after).0);
             handling = handled.1;
-            response = if fate.fails.is_none() { Some(handled.0) } else { response };
+            response = if fate.fails { response } else { Some(handled.0) };
         }
         if handling == Handling::NoRoute {
             self.unrouted.get_or_insert_with(|| {
@@ -133,11 +138,10 @@ impl FaultyStub {
         *self.handled.entry(handling).or_default() += 1;
         let body = (!request.body.is_empty()).then(|| format!("body {}", excerpt(&request.body)));
         let details = [words(handling).into()].into_iter().chain(fate.faults.clone()).chain(body);
-        (response, Vec::from_iter(details).join(", "))
+        HandledRequest { response, details: Vec::from_iter(details).join(", "), troubles: Vec::new() }
     }
 
-    /// What follows the number of requests in the report.
-    pub fn totals(&self) -> String {
+    fn totals(&self) -> String {
         let handled =
             self.handled.iter().filter(|it| *it.0 != Handling::NoEffect).map(|it| (*it.1, words(*it.0)));
         let all = handled.chain([(self.delayed, "delayed by `slow`"), (self.failed, "hit by `fails`")]);
@@ -149,19 +153,25 @@ impl FaultyStub {
             .collect()
     }
 
-    fn failure(&self) -> Option<Response> {
-        let fails = self.config.fails.filter(|it| !it.reset)?;
-        Some(error(fails.status.unwrap_or(500), "a simulated failure"))
+    fn advice(&self) -> Option<String> {
+        Some(r#"a stub has the keys "port" and "https""#.into())
     }
 
-    fn duration(&mut self, it: Spread) -> Duration {
-        Latency::new(it.min.0, it.mean.0, it.max.0).draw(&mut self.rng)
+    fn reseed(&mut self, seed: u64) {
+        self.rng = rng_of(&self.config, seed);
     }
 
-    fn moment(&mut self, chance: Chance, when: Option<StubMoment>) -> Option<StubMoment> {
-        let drawn = self.rng.pick(&[StubMoment::Before, StubMoment::After]).copied();
-        when.or(drawn).filter(|_| self.rng.chance(chance.0))
+    fn served(&self) -> &[ServedRequest] {
+        &self.stub.served
     }
+
+    fn first_fault(&self) -> Option<Instant> {
+        self.first_hit
+    }
+}
+
+fn rng_of(config: &HttpStub, seed: u64) -> Rng {
+    Rng::named(seed, &format!("stub/{}", config.name))
 }
 
 fn words(handling: Handling) -> &'static str {

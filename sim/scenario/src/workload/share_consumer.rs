@@ -7,7 +7,8 @@ use trial_model::{
     share_consumer::{self as model, ShareConsumerConfig},
 };
 
-use super::{
+use super::{AboutActor, ActorKind, ActorParts, RunsAs};
+use crate::scenario::{
     file::{Config, one},
     values::Span,
 };
@@ -46,6 +47,44 @@ pub struct ShareConsumer {
     /// Kafka consumer configuration, such as `"max.poll.records": 10`.
     #[serde(default)]
     pub config: Config,
+}
+
+impl ActorKind for ShareConsumer {
+    fn about() -> AboutActor {
+        AboutActor { runs_as: RunsAs::Model, is_load: true, is_stub: false }
+    }
+
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn count(&self) -> u32 {
+        self.count
+    }
+
+    fn user(&self) -> Option<&str> {
+        self.user.as_deref()
+    }
+
+    fn group(&self) -> Option<&str> {
+        Some(&self.group)
+    }
+
+    fn consumer_config(&self) -> Option<&Config> {
+        Some(&self.config)
+    }
+
+    fn parts(&mut self) -> ActorParts<'_> {
+        ActorParts {
+            user: Some(&mut self.user),
+            count: Some(&mut self.count),
+            configs: vec![&mut self.config],
+        }
+    }
+
+    fn drop_topic(&mut self, topic: &str) -> bool {
+        self.topic != topic
+    }
 }
 
 /// How the application of a share consumer acknowledges.
