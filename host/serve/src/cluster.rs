@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
-use tokio::{net::TcpSocket, task::JoinHandle};
+use tokio::net::TcpSocket;
+use trial_http::server::Server;
 use trial_model::units::{NodeId, NodeRole, NodeSet};
 use trial_wire::Endpoint;
 
@@ -46,34 +47,16 @@ pub struct Cluster {
     failed_disks: BTreeMap<NodeId, String>,
     /// When each node that is down has ended.
     ended: BTreeMap<NodeId, tokio::time::Instant>,
-    metrics_server: Option<MetricsServer>,
+    metrics_server: Option<Server>,
 }
 
-/// The HTTP server for metrics. It stops when this value is dropped.
-#[derive(Debug)]
-struct MetricsServer {
-    address: SocketAddr,
-    task: JoinHandle<()>,
-}
-
-impl MetricsServer {
-    /// Starts listening on the layout's metrics address, if there is one.
-    fn start(layout: &Layout) -> Result<Option<(MetricsServer, Arc<Metrics>)>, StartError> {
-        let Some(address) = layout.metrics else { return Ok(None) };
-        let refused = |error| StartError::bind(&address.ip().to_string(), address.port(), error);
-        let listener = bind(&address.ip().to_string(), address.port())?;
-        let address = listener.local_addr().map_err(refused)?;
-        let listener = tokio::net::TcpListener::from_std(listener).map_err(refused)?;
-        let metrics = Arc::new(Metrics::default());
-        let task = tokio::spawn(metrics::serve(listener, Arc::clone(&metrics)));
-        Ok(Some((MetricsServer { address, task }, metrics)))
-    }
-}
-
-impl Drop for MetricsServer {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
+/// Starts listening on the layout's metrics address, if there is one. The server stops when it is dropped.
+fn serve_metrics(layout: &Layout) -> Result<Option<(Server, Arc<Metrics>)>, StartError> {
+    let Some(address) = layout.metrics else { return Ok(None) };
+    let refused = |error| StartError::bind(&address.ip().to_string(), address.port(), error);
+    let listener = bind(&address.ip().to_string(), address.port())?;
+    let metrics = Arc::new(Metrics::default());
+    Ok(Some((metrics::serve(listener, Arc::clone(&metrics)).map_err(refused)?, metrics)))
 }
 
 impl Cluster {
@@ -96,7 +79,7 @@ impl Cluster {
         let (listeners, mut book) = layout.bind()?;
         book.cluster = cluster_id::find(&layout, data, None);
         let without_data = home::without_data(data, listeners.keys().copied());
-        let (metrics_server, metrics) = MetricsServer::start(&layout)?.unzip();
+        let (metrics_server, metrics) = serve_metrics(&layout)?.unzip();
         let shared = ProcessContext {
             admission: Arc::new(admission),
             ..ProcessContext::new(layout.secured(book), data, watch, metrics, false)
@@ -145,7 +128,7 @@ impl Cluster {
     ) -> Result<Cluster, StartError> {
         let mut book = layout.book()?;
         book.cluster = cluster_id::find(&layout, data, Some(id));
-        let (metrics_server, metrics) = MetricsServer::start(&layout)?.unzip();
+        let (metrics_server, metrics) = serve_metrics(&layout)?.unzip();
         let shared = ProcessContext {
             admission: Arc::new(admission),
             ..ProcessContext::new(layout.secured(book), data, watch, metrics, true)
@@ -178,7 +161,7 @@ impl Cluster {
 
     /// The address of the metrics server, if there is one.
     pub fn metrics(&self) -> Option<SocketAddr> {
-        self.metrics_server.as_ref().map(|server| server.address)
+        self.metrics_server.as_ref().map(Server::address)
     }
 
     /// Waits until every broker serves requests, and creates the layout's topics. Existing topics stay as they are.

@@ -1,4 +1,3 @@
 //! The services without a simulation.
 
 mod arrivals;
-mod bodies;

@@ -3,25 +3,23 @@
 use std::{
     collections::BTreeSet,
     fs::{self, File},
-    io::{self, Read, Write},
-    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
+    io::{self, Write},
+    net::{Ipv4Addr, SocketAddr, TcpListener},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
-    thread,
+    sync::{Mutex, PoisonError},
     time::Duration,
 };
 
-use trial_model::printable::printable;
-use trial_services::{
-    http::{CONTINUE, Parser, Request, Response},
-    registry::{Registry, RegistryError},
+use trial_http::{
+    Limits, Request, Response,
+    server::{Server, ServerSettings},
 };
+use trial_model::printable::printable;
+use trial_services::registry::{Registry, RegistryError};
 
 use crate::shown::ShowPath;
 
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
-/// The libraries parse nested schemas by recursion.
-const STACK_BYTES: usize = 16 << 20;
 
 /// A registry that listens, but does not respond yet.
 pub struct RegistryServer {
@@ -65,45 +63,24 @@ impl RegistryServer {
 
     /// Serves until the process ends. Call it once the nodes have locked the data directory.
     pub fn start(self) {
-        let store = Arc::new(Mutex::new(self.store));
-        thread::spawn(move || {
-            for stream in self.listener.incoming() {
-                let (store, builder) = (Arc::clone(&store), thread::Builder::new().stack_size(STACK_BYTES));
-                if stream.and_then(|stream| builder.spawn(move || converse(stream, &store))).is_err() {
-                    // Out of file descriptors or threads, until a connection closes.
-                    thread::sleep(Duration::from_millis(50));
+        let settings = ServerSettings {
+            limits: Limits::default(),
+            timeout: IDLE_TIMEOUT,
+            connections: usize::MAX,
+            keeps_alive: true,
+        };
+        let store = Mutex::new(self.store);
+        let started = Server::start(self.listener, settings, move |request| {
+            let mut store = store.lock().unwrap_or_else(PoisonError::into_inner);
+            match request {
+                Ok(request) => store.handle(request),
+                Err(error) => {
+                    store.note(&format!("rejected: {error}"));
+                    error.response()
                 }
             }
         });
-    }
-}
-
-fn converse(mut stream: TcpStream, store: &Mutex<RegistryStore>) -> io::Result<()> {
-    stream.set_nodelay(true)?;
-    stream.set_read_timeout(Some(IDLE_TIMEOUT))?;
-    stream.set_write_timeout(Some(IDLE_TIMEOUT))?;
-    let store = || store.lock().unwrap_or_else(PoisonError::into_inner);
-    let (mut parser, mut buffer) = (Parser::default(), [0; 16 << 10]);
-    loop {
-        match parser.request() {
-            Ok(Some(request)) => {
-                let response = store().handle(&request);
-                stream.write_all(&response.to_bytes(&request))?;
-                if request.closes() {
-                    return Ok(());
-                }
-            }
-            Ok(None) if parser.take_continue() => stream.write_all(CONTINUE)?,
-            Ok(None) => match stream.read(&mut buffer) {
-                Ok(0) => return Ok(()),
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                read => parser.push(&buffer[..read?]),
-            },
-            Err(error) => {
-                store().note(&format!("rejected: {error}"));
-                return stream.write_all(&error.to_bytes());
-            }
-        }
+        started.expect("a thread can start").detach();
     }
 }
 

@@ -1,12 +1,16 @@
 //! HTTP/1.1 without I/O (RFC 9112): messages, their bytes, and URLs.
+//!
+//! - `coding`: compressed bodies.
+//! - `server`: serves requests on real sockets. A simulated server feeds a [`Parser`] itself.
+
+pub mod coding;
+pub mod server;
 
 use std::fmt;
 
-use crate::coding;
-
-/// The longest head of a message.
+/// The longest head of a message, unless [`Limits`] lower it.
 pub const MAX_HEAD: usize = 64 << 10;
-/// The longest body.
+/// The longest body, unless [`Limits`] lower it.
 pub const MAX_BODY: usize = 64 << 20;
 const MAX_HEADERS: usize = 128;
 const CONTENT_ENCODING: &str = "content-encoding";
@@ -32,6 +36,23 @@ pub struct Response {
     pub body: Vec<u8>,
 }
 
+/// Which messages a [`Parser`] accepts.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The longest head, in KiB. A longer one is rejected with 431.
+    pub head_kib: usize,
+    /// The longest body, in MiB. A longer one is rejected with 413.
+    pub body_mib: usize,
+    /// Whether bodies may be chunked, and are decompressed. If not, `Transfer-Encoding` is rejected with 411.
+    pub decodes: bool,
+}
+
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits { head_kib: MAX_HEAD >> 10, body_mib: MAX_BODY >> 20, decodes: true }
+    }
+}
+
 /// Why bytes are no message. The connection cannot go on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
@@ -50,6 +71,11 @@ impl Request {
     /// The first header with this name, in any case.
     pub fn header(&self, name: &str) -> Option<&str> {
         values(&self.headers, name).next()
+    }
+
+    /// All headers with this name, in any case.
+    pub fn headers_named(&self, name: &str) -> impl Iterator<Item = &str> {
+        values(&self.headers, name)
     }
 
     /// The codings of its body, if [`Parser`] could not decode them.
@@ -114,11 +140,16 @@ impl ParseError {
         ParseError { status, why: why.into() }
     }
 
-    /// What a server sends before it closes the connection.
-    pub fn to_bytes(&self) -> Vec<u8> {
+    /// The response with which a server closes the connection.
+    pub fn response(&self) -> Response {
         let mut response = Response::new(self.status, "text/plain", format!("{self}\n"));
         response.headers.push(("Connection".into(), "close".into()));
-        response.to_bytes(&Request::default())
+        response
+    }
+
+    /// The bytes of that response.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        self.response().to_bytes(&Request::default())
     }
 }
 
@@ -132,6 +163,7 @@ impl fmt::Display for ParseError {
 /// `Connection: close`. A body is decoded, and its message loses `Content-Encoding`. If that fails, both stay as they are.
 #[derive(Debug, Default)]
 pub struct Parser {
+    limits: Limits,
     unread: Vec<u8>,
     /// The message whose head is read.
     message: Option<(Request, u16)>,
@@ -151,6 +183,15 @@ enum BodyPart {
 }
 
 impl Parser {
+    pub fn new(limits: Limits) -> Parser {
+        Parser { limits, ..Parser::default() }
+    }
+
+    /// Whether it holds no part of a message.
+    pub fn is_idle(&self) -> bool {
+        self.unread.is_empty() && self.message.is_none()
+    }
+
     pub fn push(&mut self, bytes: &[u8]) {
         self.unread.extend_from_slice(bytes);
     }
@@ -174,7 +215,7 @@ impl Parser {
             let headers = headers_of(head.headers, head.version);
             let [method, target] = [head.method, head.path].map(|it| it.unwrap_or_default().to_owned());
             self.owes_continue = head.version == Some(1) && has_token(&headers, "expect", "100-continue");
-            self.expects = framing(&headers)?.unwrap_or(BodyPart::Bytes(0));
+            self.expects = framing(&headers, self.limits)?.unwrap_or(BodyPart::Bytes(0));
             self.message = Some((Request { method, target, headers, body: Vec::new() }, 0));
             self.unread.drain(..length);
         }
@@ -191,8 +232,11 @@ impl Parser {
             self.unread.drain(..length);
             if status >= 200 {
                 let has_body = may_have_body(status) && method != "HEAD";
-                self.expects =
-                    if has_body { framing(&headers)?.unwrap_or_default() } else { BodyPart::Bytes(0) };
+                self.expects = if has_body {
+                    framing(&headers, self.limits)?.unwrap_or_default()
+                } else {
+                    BodyPart::Bytes(0)
+                };
                 self.message = Some((Request { headers, ..Request::default() }, status));
             }
         }
@@ -204,11 +248,12 @@ impl Parser {
     }
 
     fn head_length(&self, parsed: httparse::Result<usize>) -> Result<Option<usize>, ParseError> {
+        let kib = self.limits.head_kib;
         match parsed {
-            Ok(httparse::Status::Complete(length)) if length <= MAX_HEAD => Ok(Some(length)),
-            Ok(httparse::Status::Partial) if self.unread.len() <= MAX_HEAD => Ok(None),
+            Ok(httparse::Status::Complete(length)) if length <= kib << 10 => Ok(Some(length)),
+            Ok(httparse::Status::Partial) if self.unread.len() <= kib << 10 => Ok(None),
             Ok(_) | Err(httparse::Error::TooManyHeaders) => {
-                let why = format!("the head has more than {} KiB or {MAX_HEADERS} headers", MAX_HEAD >> 10);
+                let why = format!("the head has more than {kib} KiB or {MAX_HEADERS} headers");
                 Err(ParseError::new(431, why))
             }
             Err(error) => Err(match &self.unread[..] {
@@ -224,16 +269,15 @@ impl Parser {
     fn read_body(&mut self) -> Result<Option<(Request, u16)>, ParseError> {
         let Some((Request { body, .. }, _)) = &mut self.message else { return Ok(None) };
         let bad_chunk = || ParseError::new(400, "a chunk of the body is malformed");
+        let Limits { head_kib, body_mib, decodes } = self.limits;
+        let (max_head, max_body) = (head_kib << 10, body_mib << 20);
         let mut rest = &self.unread[..];
         let is_complete = loop {
             match self.expects {
-                BodyPart::Bytes(size) | BodyPart::Chunk(size) if size > MAX_BODY - body.len() => {
-                    return Err(ParseError::new(
-                        413,
-                        format!("the body has more than {} MiB", MAX_BODY >> 20),
-                    ));
+                BodyPart::Bytes(size) | BodyPart::Chunk(size) if size > max_body - body.len() => {
+                    return Err(ParseError::new(413, format!("the body has more than {body_mib} MiB")));
                 }
-                BodyPart::UntilClose if self.is_closed || rest.len() > MAX_BODY => {
+                BodyPart::UntilClose if self.is_closed || rest.len() > max_body => {
                     self.expects = BodyPart::Bytes(rest.len());
                 }
                 BodyPart::Bytes(size) if rest.len() >= size => {
@@ -252,7 +296,7 @@ impl Parser {
                         let size = usize::try_from(size).unwrap_or(usize::MAX);
                         self.expects = if size == 0 { BodyPart::Trailer } else { BodyPart::Chunk(size) };
                     }
-                    Ok(httparse::Status::Partial) if rest.len() <= MAX_HEAD => break false,
+                    Ok(httparse::Status::Partial) if rest.len() <= max_head => break false,
                     _ => return Err(bad_chunk()),
                 },
                 BodyPart::Trailer => {
@@ -261,7 +305,7 @@ impl Parser {
                             rest = &rest[length..];
                             break true;
                         }
-                        Ok(httparse::Status::Partial) if rest.len() <= MAX_HEAD => break false,
+                        Ok(httparse::Status::Partial) if rest.len() <= max_head => break false,
                         _ => return Err(bad_chunk()),
                     }
                 }
@@ -271,7 +315,10 @@ impl Parser {
         let read = self.unread.len() - rest.len();
         self.unread.drain(..read);
         self.owes_continue &= !is_complete;
-        Ok(self.message.take_if(|_| is_complete).map(|(message, status)| (decoded(message), status)))
+        Ok(self
+            .message
+            .take_if(|_| is_complete)
+            .map(|(message, status)| (if decodes { decoded(message) } else { message }, status)))
     }
 }
 
@@ -339,8 +386,9 @@ fn decoded(mut message: Request) -> Request {
 }
 
 /// How the body begins, if the headers say so.
-fn framing(headers: &Headers) -> Result<Option<BodyPart>, ParseError> {
+fn framing(headers: &Headers, limits: Limits) -> Result<Option<BodyPart>, ParseError> {
     match values(headers, "transfer-encoding").last() {
+        Some(_) if !limits.decodes => return Err(ParseError::new(411, "the request must state its length")),
         Some(it) if it.eq_ignore_ascii_case("chunked") => return Ok(Some(BodyPart::ChunkSize)),
         Some(it) => return Err(ParseError::new(501, format!("Transfer-Encoding {it:?} is not supported"))),
         None => {}
@@ -369,7 +417,8 @@ fn head(first_line: String, headers: &Headers, length: Option<usize>) -> String 
     lines.map(|line| line.replace(['\r', '\n', '\0'], " ") + "\r\n").collect()
 }
 
-/// The reason phrase is optional, but clients put it into their errors.
+/// The reason phrase is optional, but clients put it into their errors. Stubs send these bytes, so another phrase would
+/// change recorded runs.
 fn reason(status: u16) -> &'static str {
     match status {
         200 => "OK",

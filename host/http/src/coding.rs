@@ -4,7 +4,7 @@ use std::io::Read;
 
 use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
 
-use crate::http::MAX_BODY;
+use crate::MAX_BODY;
 
 /// The body without its codings, which are listed in the order in which they were applied. `None` if one is unknown, or
 /// if the body is damaged or grows beyond [`MAX_BODY`].
@@ -13,7 +13,7 @@ pub(crate) fn decode(codings: &[&str], body: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// The content of data that begins as gzip, zlib, Zstandard, or frames of LZ4 or Snappy do.
-pub(crate) fn unpacked(bytes: &[u8]) -> Option<Vec<u8>> {
+pub fn unpacked(bytes: &[u8]) -> Option<Vec<u8>> {
     match bytes {
         [0x1f, 0x8b, ..] => decode_one("gzip", bytes),
         [0x28, 0xb5, 0x2f, 0xfd, ..] => zstd(bytes),

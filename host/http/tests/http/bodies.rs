@@ -7,7 +7,7 @@ use flate2::{
     read::{DeflateEncoder, GzEncoder, ZlibEncoder},
 };
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
-use trial_services::http::{MAX_BODY, Parser, Request};
+use trial_http::{MAX_BODY, Parser, Request};
 
 const BODY: &[u8] = br#"{"order":710000001}"#;
 

@@ -1,0 +1,4 @@
+//! The parser, and the server on loopback.
+
+mod bodies;
+mod server;
