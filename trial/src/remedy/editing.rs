@@ -7,7 +7,7 @@ use trial_sim::scenario::racks::BROKER_RACK;
 use super::concern::Concern;
 use crate::scenario::{
     Scenario,
-    file::{Actor, Config, Consumer, Guarantee, Mirror, Processor, Producer, Start, Topic},
+    file::{Actor, Config, Consumer, Mirror, Processor, Producer, Start, Topic},
     values::Setting,
 };
 

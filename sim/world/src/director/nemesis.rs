@@ -15,7 +15,7 @@ use crate::{
     scenario::{
         Scenario,
         file::{
-            Action, Actor, BetweenNodes, Crash, Cut, DamageFile, DelayMessages, DiskErrorKind, DropMessages,
+            Action, BetweenNodes, Crash, Cut, DamageFile, DelayMessages, DiskErrorKind, DropMessages,
             FailDisk, Fault, Keep, KeepRule, Length, LossyLink, NemesisKind, OnNode, ShiftClock, SlowLink,
             SlowNode, When,
         },

@@ -18,7 +18,7 @@ use crate::{
     report::words::counted,
     scenario::{
         fault_changes::{FaultChange, FaultTime, fault_ids, fault_mut, retained},
-        file::{Actor, Fault},
+        file::Fault,
         values::Span,
     },
 };

@@ -10,7 +10,6 @@ use trial_model::{event::Event, time::Instant, units::NodeId};
 use trial_sim::{
     Run,
     guests::visit::{AfterVisit, Point, Visit},
-    scenario::file::Actor,
     simulate::AllNodes,
     trace::{
         Reader, Step,

@@ -4,7 +4,7 @@ use trial_sim::{Scenario, scenario::quotas::Limit};
 
 use super::{ddmin::ddmin, lab::Lab};
 use crate::scenario::{
-    file::{Actor, Config, Disk, Network, Quota, SecondCluster},
+    file::{Config, Disk, Network, Quota, SecondCluster},
     values::Setting,
 };
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::{topology::SERVERS, workload::PROCESSES};
-use crate::scenario::file::{Actor, ClusterChange, Guarantee, Scenario, Topic};
+use crate::scenario::file::{ClusterChange, Scenario, Topic};
 
 /// The names of a scenario. Of several parts with the same name, the first counts.
 pub struct Index<'a> {

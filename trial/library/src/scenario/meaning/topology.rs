@@ -13,7 +13,7 @@ use trial_sim::scenario::node_sets::SetKind;
 use super::{Checker, Problem, config};
 use crate::report::words::counted;
 use crate::scenario::{
-    file::{Actor, Config, Guarantee, RackLinks, Racks, Topic},
+    file::{Actor, Config, RackLinks, Racks, Topic},
     text::JsonLocation,
     values::{Ratio, Selector},
 };
