@@ -63,6 +63,45 @@ fn features_that_cannot_change_are_reported() {
     }
 }
 
+/// Each mistake of an HTTP actor, with the text that is marked and the words that must occur in the message.
+#[test]
+fn http_actors_report_their_own_mistakes() {
+    let stub = |fields: &str| format!(r#"{{ "http_stub": {{ "name": "pay", {fields} }} }}"#);
+    let route = |fields: &str| stub(&format!(r#""routes": [{{ "path": "/" }}, {{ {fields} }}]"#));
+    let client =
+        |fields: &str| format!(r#"{{ "http_client": {{ "name": "load", "rate": "1/s", {fields} }} }}"#);
+    for (actor, marked, expected) in [
+        (stub(r#""status": 600"#), "600", "from 200 to 599"),
+        (stub(r#""fails": { "chance": 0.1, "status": 200 }"#), "200", "from 400 to 599"),
+        (stub(r#""fails": { "chance": 0.1, "status": 503, "reset": true }"#), "503", "a reset has no status"),
+        (stub(r#""idempotency_header": "a b""#), r#""a b""#, "cannot name a header"),
+        (stub(r#""port": 0"#), "0", "there is no port 0"),
+        (stub(r#""hosts": ["registry"]"#), r#""registry""#, "the host name `registry` is taken"),
+        (route(r#""path": "/a?b""#), r#""/a?b""#, "no request matches `/a?b`"),
+        (route(r#""path": "/a", "method": "PATHC""#), r#""PATHC""#, "did you mean `PATCH`"),
+        (client(r#""url": "https://registry""#), r#""https://registry""#, "expected plain HTTP"),
+        (client(r#""url": "http://registri""#), r#""http://registri""#, "did you mean `registry`"),
+        (client(r#""url": "http://load""#), r#""http://load""#, "the hosts are registry"),
+        (client(r#""url": "http://registry", "id_from": "order""#), r#""order""#, "did you mean `/order`"),
+        (
+            client(r#""url": "http://registry", "id_from": "locaton""#),
+            r#""locaton""#,
+            "did you mean `location`",
+        ),
+        (client(r#""url": "http://registry", "requests": 0"#), "0", "would send nothing"),
+        (r#"{ "schema_registry": { "name": "second" } }"#.into(), r#""second""#, "one schema registry"),
+    ] {
+        let first = r#""workload": [{ "schema_registry": { "name": "registry" } },"#;
+        let text = spoiled(r#""workload": ["#, &format!("{first} {actor},"));
+        let (problems, message) = (load(&text, &[]).expect_err(&actor), problems_of(&text));
+        assert!(message.contains(expected), "{actor} should say {expected}:\n{message}");
+        assert!(
+            problems.iter().any(|it| text[it.at.clone()] == *marked),
+            "{marked} should be marked:\n{message}"
+        );
+    }
+}
+
 /// Each mistake in the costs of requests, with the words that must occur in the message.
 #[test]
 fn presets_of_costs_are_checked() {
