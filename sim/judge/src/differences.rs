@@ -177,7 +177,7 @@ pub const DIFFERENCES: &[Difference] = &[
         name: "lost_epochs",
         case: "a leader without `leader-epoch-checkpoint` has a diverged follower",
         kafka: "on Kafka the follower keeps its other records",
-        shows: |_, scene| scene.cluster.partitions.iter().any(|it| it.has_needed_lost_epochs()),
+        shows: |_, scene| scene.has_needed_lost_epochs(),
         turns: Turns::Rules(&["no_loss", "no_excuse"]),
     },
     Difference {

@@ -15,7 +15,6 @@ use trial_model::{
 use crate::{
     judge::{
         counts::CountedRecord,
-        excuse::{LateEnds, LateMetadata, ProducerReloads, Renumberings, SharedEpochs},
         losses::{GivenUp, SilentRefusals},
         state::Lookup,
         transactions::{SentTransaction, SentTransactions, TransactionOutcome},
@@ -202,34 +201,13 @@ pub struct History {
     isolated: Vec<NodeId>,
     /// The transactions of the clients.
     pub transactions: SentTransactions,
-    /// Whether late requests have ended transactions.
-    pub late_ends: LateEnds,
-    /// Whether producers have got the epochs of their successors.
-    pub shared_epochs: SharedEpochs,
-    /// The records that producers have given new sequence numbers.
-    pub(crate) renumberings: Renumberings,
-    pub(super) skipped_markers: super::excuse::SkippedMarkers,
-    pub(super) hidden_aborts: super::excuse::HiddenAborts,
-    pub(super) uncommitted_decisions: super::excuse::UncommittedDecisions,
     pub(super) touched: super::differences::Touched,
-    /// When replicas have rebuilt their producer state.
-    pub(super) producer_reloads: ProducerReloads,
-    /// Whether an ELR has ever had a broker without a replica.
-    pub(super) has_removed_replicas: bool,
-    /// The brokers that may tell former leaders.
-    pub(super) late_metadata: LateMetadata,
-    /// The partitions whose ISR has become empty without a last known leader.
-    pub(crate) without_last_leader: Vec<TopicPartition>,
     /// The records that producers gave up before the audit.
     pub given_up: GivenUp,
     /// What leaders refused without telling the producer, because of `acks=0`.
     pub refusals: SilentRefusals,
     /// The records that processors have counted in their stores.
     pub counted: Vec<CountedRecord>,
-    /// When producers raised their epoch.
-    pub raised: Vec<(NodeId, Instant)>,
-    /// When producers sent a batch again whose request had got no answer. That request may still arrive.
-    pub unanswered: Vec<(Instant, NodeId, TopicPartition)>,
     /// When processes of clients ended.
     ends: Vec<(NodeId, Instant)>,
     settling: Option<Instant>,
@@ -438,12 +416,6 @@ impl History {
                     self.learned.entry((node, *partition)).or_insert(now);
                 }
             }
-            Event::ProducerEpochRaised { epoch, .. } if epoch.0 > 0 => self.raised.push((node, now)),
-            Event::BatchRetried {
-                partition,
-                error: ErrorCode::RequestTimedOut | ErrorCode::NetworkException,
-                ..
-            } => self.unanswered.push((now, node, *partition)),
             Event::TruncationDetected { partition, .. } => {
                 let place = self.place(*partition);
                 self.position(node, place).next = None;

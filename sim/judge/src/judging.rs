@@ -18,7 +18,7 @@ use super::{
     client::ClientWatch,
     consequences::leads_to,
     counts::{StoreTotal, store_totals},
-    excuse::{Excused, Hearing, THROTTLED_REPLICAS, keeps_removed_replica},
+    excuse::{ExcuseStates, Excused, Hearing, THROTTLED_REPLICAS},
     found::{EarlyViolation, Found, Label, Violation},
     group_lag::{GroupLag, group_lags},
     history::History,
@@ -57,6 +57,7 @@ pub struct Judge {
     setup: JudgeSetup,
     cluster: Cluster,
     history: History,
+    excuse_states: ExcuseStates,
     accounts: Accounts,
     pub client_watch: ClientWatch,
     /// Only runs with programs and inputs have one.
@@ -85,6 +86,21 @@ pub struct Judge {
     now: Instant,
     /// How many events it has taken.
     events: usize,
+}
+
+/// What a check sees. Unlike a method, it leaves the other fields of the judge free to change.
+macro_rules! scene {
+    ($judge:ident, $at:expr, $node:expr) => {
+        Scene {
+            at: $at,
+            node: $node,
+            cluster: &$judge.cluster,
+            history: &$judge.history,
+            setup: &$judge.setup,
+            excuse_states: &$judge.excuse_states,
+            hearing: None,
+        }
+    };
 }
 
 impl Judge {
@@ -123,6 +139,7 @@ impl Judge {
                 .with_isolated(committed)
                 .with_programs(setup.programs.clone())
                 .with_input(setup.with_input.clone()),
+            excuse_states: ExcuseStates::new(&setup),
             accounts: Accounts::new(&setup),
             client_watch: ClientWatch::default(),
             journal: None,
@@ -197,42 +214,32 @@ impl Judge {
         let kind = event.kind() as usize;
         self.found.heard = Some(self.events);
         self.events += 1;
-        self.cluster.groups.note_downgrade(event);
-        if self.cluster.is_unseen_group_state(node, event) && !self.setup.has_zookeeper() {
-            self.cluster.groups.note_unseen(node, event);
+        if !self.cluster.admits(node, event) {
             return;
         }
-        self.history.look_for_late_ends(&self.cluster.transactions, event);
-        self.history.shared_epochs.hear(node, &self.cluster.transactions, event);
-        self.history.uncommitted_decisions.hear(&self.cluster, &self.history.transactions, event);
-        self.history.producer_reloads.hear(at, node, event);
-        self.history.look_for_new_numbers(&self.cluster, &self.setup, at, node, event);
-        self.history.has_removed_replicas |= keeps_removed_replica(event);
+        for hook in self.excuse_states.before(kind) {
+            hook(&scene!(self, at, node), event);
+        }
         for check in &self.before[kind] {
-            let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
+            let scene = scene!(self, at, node);
             self.checks[usize::from(*check)].1.before(scene, event, &mut self.found);
         }
-        self.history.without_last_leader.extend(self.cluster.loses_last_candidate(event));
-        self.cluster.note_rewrites(at, node, event);
-        if let Some(lost) = self.cluster.note_early_commits(event)
-            && !self.setup.demands("quorum_leader_has_all_committed")
-        {
-            self.found.forgotten.extend(lost);
+        self.cluster.prepare(node, event);
+        for hook in self.excuse_states.applying(kind) {
+            hook(&scene!(self, at, node), event, &mut self.found);
         }
         self.cluster.apply(at, node, event);
-        self.history.hidden_aborts.hear(&self.setup, at, node, event);
-        if self.setup.has_zookeeper() {
-            self.cluster.note_trusted(node, event);
-            self.history.late_metadata.hear(at, node, event);
-        } else {
-            self.history.skipped_markers.hear(&self.cluster, node, event);
+        for hook in self.excuse_states.after(kind) {
+            hook(&scene!(self, at, node), event);
+        }
+        if !self.setup.has_zookeeper() {
             self.history.touched.hear(&self.cluster, &self.setup, at, node, event);
         }
         if is_clients(event) {
             self.history.apply(at, node, event);
         }
         if !self.setup.programs.is_empty() {
-            let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
+            let scene = scene!(self, at, node);
             self.client_watch.event(scene, self.events - 1, event);
             self.journal.iter_mut().for_each(|it| it.event(self.events - 1, at, node, event));
         }
@@ -258,7 +265,7 @@ impl Judge {
             _ => {}
         }
         for check in &self.after[kind] {
-            let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
+            let scene = scene!(self, at, node);
             self.checks[usize::from(*check)].1.after(scene, event, &mut self.found);
         }
     }
@@ -273,11 +280,13 @@ impl Judge {
         }
         self.journal.iter_mut().for_each(|it| it.world.push((self.events - 1, at, event.clone())));
         self.history.touched.world(&self.cluster, &self.setup, at, event);
+        self.excuse_states.before_world(scene!(self, at, NodeId(0)), event);
         self.cluster.world(at, event);
         self.history.world(at, event);
+        self.excuse_states.after_world(scene!(self, at, NodeId(0)), event);
         self.history.programs.exits.world(&self.setup, at, event);
         self.accounts.world(at, event, &self.cluster);
-        self.client_watch.world(Scene::new(at, NodeId(0), &self.cluster, &self.history, &self.setup), event);
+        self.client_watch.world(scene!(self, at, NodeId(0)), event);
         self.ask(|check, scene, found| check.world(scene, event, found));
     }
 
@@ -294,15 +303,15 @@ impl Judge {
         if at >= self.next_tick {
             self.next_tick = at + TICK;
             let node = NodeId(0);
-            self.accounts.tick(Scene::new(at, node, &self.cluster, &self.history, &self.setup));
-            self.client_watch.tick(Scene::new(at, node, &self.cluster, &self.history, &self.setup));
+            self.accounts.tick(scene!(self, at, node));
+            self.client_watch.tick(scene!(self, at, node));
             self.ask_some(true, |check, scene, found| check.tick(scene, found));
         }
     }
 
     fn settle_aside(&mut self) {
         let (at, node) = (self.now, NodeId(0));
-        let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
+        let scene = scene!(self, at, node);
         self.found.settle_aside(|violation| {
             scene.excuse(|it| it.excuses_state_of_group(violation) || it.excuses_epoch_start(violation))
         });
@@ -310,14 +319,14 @@ impl Judge {
 
     fn ask_some(&mut self, ticks: bool, mut ask: impl FnMut(&mut dyn Check, Scene<'_>, &mut Found)) {
         for at in if ticks { &self.ticks } else { &self.truths } {
-            let scene = Scene::new(self.now, NodeId(0), &self.cluster, &self.history, &self.setup);
+            let scene = scene!(self, self.now, NodeId(0));
             ask(self.checks[usize::from(*at)].1.as_mut(), scene, &mut self.found);
         }
     }
 
     fn ask(&mut self, mut ask: impl FnMut(&mut dyn Check, Scene<'_>, &mut Found)) {
         for (_, check) in &mut self.checks {
-            let scene = Scene::new(self.now, NodeId(0), &self.cluster, &self.history, &self.setup);
+            let scene = scene!(self, self.now, NodeId(0));
             ask(check.as_mut(), scene, &mut self.found);
         }
     }
@@ -342,9 +351,10 @@ impl Judge {
     /// Whether the cluster has recovered at `at`, and if not, what it may be waiting for. A violation changes nothing:
     /// a run that ended early would fail checks only for lack of time.
     pub fn recovery(&self, at: Instant) -> Recovery {
-        if self.cluster.has_slow_moves(at) {
+        let scene = Scene { at, ..self.scene() };
+        if scene.has_slow_moves() {
             let hearing = Hearing::at_end();
-            let scene = Scene { at, hearing: Some(&hearing), ..self.scene() };
+            let scene = Scene { hearing: Some(&hearing), ..scene };
             let held = self.liveness().filter(|(info, check)| unsettled(scene, info, &**check).is_none());
             self.held.borrow_mut().extend(held.map(|(info, _)| (info.name, at)));
         }
@@ -354,13 +364,13 @@ impl Judge {
         let held = liveness.map(|(info, _)| info.name).take_while(|name| Some(*name) != first);
         self.held.borrow_mut().extend(held.map(|name| (name, at)));
         match first {
-            None if self.cluster.throttled.may_hold_records(at) => Recovery::WaitsForClients,
+            None if scene.may_hold_records() => Recovery::WaitsForClients,
             None if self.has_open_work(at) => Recovery::WaitsForClients,
             None => Recovery::Settled,
             // Throttled clients still work, so a follower may lag for a moment.
-            Some(_) if self.cluster.throttled.any_at(at) => Recovery::WaitsForClients,
+            Some(_) if scene.has_throttled_clients() => Recovery::WaitsForClients,
             // A throttled move takes the time that the operator has chosen.
-            Some(_) if self.cluster.has_slow_moves(at) => Recovery::WaitsForClients,
+            Some(_) if scene.has_slow_moves() => Recovery::WaitsForClients,
             Some(_) if self.missing(at).any(|(info, _)| info.name == "operators_finish") => {
                 Recovery::WaitsForClients
             }
@@ -390,7 +400,7 @@ impl Judge {
     ///
     /// Of the liveness checks that fail, only the first in causal order is a violation. Its last line names the others.
     pub fn finish(&mut self, at: Instant) {
-        self.cluster.throttled.is_over = true;
+        self.excuse_states.is_over = true;
         self.now = at;
         self.found.now(at);
         self.settle_aside();
@@ -413,8 +423,8 @@ impl Judge {
         let held = self.held.take();
         let is_lasting = |name| held.get(name).is_none_or(|then| at.since(*then) > MOMENT);
         // During a slow move of replicas, a check that held a moment ago is excused.
-        let is_passing =
-            |name| self.cluster.has_slow_moves(at) && !is_lasting(name) && !self.setup.demands(name);
+        let has_slow_moves = self.scene().has_slow_moves();
+        let is_passing = |name| has_slow_moves && !is_lasting(name) && !self.setup.demands(name);
         for (info, violation) in missing.extract_if(.., |(info, _)| is_passing(info.name)) {
             self.found.report_unless(Some(&THROTTLED_REPLICAS), info.name, |_| violation);
         }
@@ -464,7 +474,7 @@ impl Judge {
     /// Reports the requirements of the scenario that are broken. Keeps what else stands against a pass.
     fn compare_with_requirements(&mut self) {
         let (at, node) = (self.now, NodeId(0));
-        let scene = Scene::new(at, node, &self.cluster, &self.history, &self.setup);
+        let scene = scene!(self, at, node);
         let ledger = &self.accounts.ledger(scene);
         let lost = ledger.lost();
         let (clients, examples) = self.accounts.totals(ledger);
@@ -517,7 +527,7 @@ impl Judge {
     /// What a check would see now, outside of any node's step.
     pub fn scene(&self) -> Scene<'_> {
         let (at, node) = (self.now, NodeId(0));
-        Scene::new(at, node, &self.cluster, &self.history, &self.setup)
+        scene!(self, at, node)
     }
 
     /// All that is known of the cluster, to compare it with another one.

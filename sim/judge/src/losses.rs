@@ -142,12 +142,14 @@ fn cause(scene: Scene<'_>, partition: TopicPartition, sent: &SentRecord, names: 
     let of_program = scene.history.wire.record(sent.node, sent.nth);
     let acks = of_program.map(|it| it.acks).or(scene.setup.client(sent.node).map(|it| it.acks));
     match loss_of(scene, partition, sent) {
-        Some(CommittedLoss { by, miscounted_by: Some(former), .. }) => format!(
-            "the election of {}, which lacked them: {} had counted its position from an earlier epoch. \
+        Some(loss @ CommittedLoss { by, .. }) if let Some(former) = scene.miscounted_by(partition, loss) => {
+            format!(
+                "the election of {}, which lacked them: {} had counted its position from an earlier epoch. \
              Kafka 4.3.1 does so by its source; not confirmed on a running Kafka",
-            Name(names, by.node),
-            Name(names, *former)
-        ),
+                Name(names, by.node),
+                Name(names, former)
+            )
+        }
         Some(CommittedLoss { by, forgotten_by: Some(former), .. }) => format!(
             "the election of {}, which lacked them: {} had forgotten its ISR proposal",
             Name(names, by.node),

@@ -16,7 +16,7 @@ use super::{
         rule::{Context, Observation},
     },
     evidence::{Cited, Wait},
-    excuse::Hearing,
+    excuse::{ExcuseStates, Hearing},
     findings::Finding,
     found::{Found, Violation},
     history::{History, SentRecord},
@@ -178,6 +178,8 @@ pub struct Scene<'a> {
     pub history: &'a History,
     /// The scenario.
     pub setup: &'a JudgeSetup,
+    /// What the excuses remember.
+    pub(crate) excuse_states: &'a ExcuseStates,
     /// Set while the judge wants to know which excuse applies.
     pub hearing: Option<&'a Hearing>,
 }
@@ -239,18 +241,6 @@ impl<'a> Inside<'a> {
     pub fn disk_of(&self, partition: TopicPartition) -> &'a dyn DiskFiles {
         let index = if let Node::Broker(broker) = self.state { broker.disk_of(partition).index() } else { 0 };
         self.machine.disk(index).expect("a log is on a disk of its machine")
-    }
-}
-
-impl<'a> Scene<'a> {
-    pub(super) fn new(
-        at: Instant,
-        node: NodeId,
-        cluster: &'a Cluster,
-        history: &'a History,
-        setup: &'a JudgeSetup,
-    ) -> Self {
-        Scene { at, node, cluster, history, setup, hearing: None }
     }
 }
 

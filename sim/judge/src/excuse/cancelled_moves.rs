@@ -1,10 +1,17 @@
 //! A reassignment is cancelled, and takes its new replicas out of the ISR.
 
-use trial_model::event::PartitionState;
+use trial_model::{
+    event::{Event, EventKind},
+    units::{NodeId, TopicPartition},
+};
 
-use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
-use crate::judge::state::Partition;
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, Partition},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "cancelled_moves",
@@ -16,24 +23,50 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/cancelled-move-deletes-the-second-copy"),
 };
 
-impl Partition {
-    /// How many of the `min.insync.replicas` copies are missing because their replicas were removed. `before` is the
-    /// state before the present one. Kafka's `PartitionReassignmentRevert` only keeps the ISR from becoming empty.
-    pub(crate) fn copies_dropped_since(&self, before: &PartitionState) -> usize {
-        let is_assigned = |node| self.truth.as_ref().is_some_and(|state| state.replicas.contains(&node));
-        let removed = before
-            .isr
-            .iter()
-            .chain(before.elr.iter())
-            .filter(|node| before.replicas.contains(node) && !is_assigned(*node))
-            .count();
-        let missing = self.min_insync().saturating_sub(self.candidates().count());
-        (self.dropped_copies + removed).min(missing)
+/// How many of the `min.insync.replicas` copies of each partition are missing because their replicas were removed.
+///
+/// Kafka's `PartitionReassignmentRevert` only keeps the ISR from becoming empty.
+#[derive(Default)]
+pub(super) struct DroppedCopies(Lookup<TopicPartition, usize>);
+
+impl ExcuseState for DroppedCopies {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[
+                EventKind::LeaderElected,
+                EventKind::IsrShrunk,
+                EventKind::IsrExpanded,
+                EventKind::PartitionChanged,
+            ],
+            after: &[
+                EventKind::LeaderElected,
+                EventKind::IsrShrunk,
+                EventKind::IsrExpanded,
+                EventKind::PartitionChanged,
+            ],
+            ..Hooks::default()
+        }
     }
 
-    /// How many replicas have to fail before committed records may be lost.
-    pub(crate) fn copies(&self) -> usize {
-        self.min_insync().saturating_sub(self.dropped_copies).max(1)
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Some((id, state)) = scene.cluster.new_state(scene.node, event) else { return };
+        let Some(before) = scene.cluster.partition(id).and_then(|it| it.truth.as_ref()) else { return };
+        let is_removed = |node: &NodeId| before.replicas.contains(node) && !state.replicas.contains(node);
+        let removed = before.isr.iter().chain(before.elr.iter()).filter(is_removed).count();
+        if removed > 0 {
+            *self.0.entry(id).or_default() += removed;
+        }
+    }
+
+    /// No more copies are dropped than the ISR and the ELR lack.
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Some(id) = event.partition()
+            && let Some(dropped) = self.0.get_mut(&id)
+            && let Some(partition) = scene.cluster.partition(id)
+        {
+            let missing = partition.min_insync().saturating_sub(partition.candidates().count());
+            *dropped = missing.min(*dropped);
+        }
     }
 }
 
@@ -41,16 +74,16 @@ impl Scene<'_> {
     /// Whether as many replicas have lost records as there were copies.
     pub(crate) fn has_lost_all_copies(&self, partition: &Partition) -> bool {
         let lossy = partition.lossy_restarts as usize;
+        let dropped = self.state::<DroppedCopies>().0.get(&partition.id).copied().unwrap_or(0);
         self.grants(&super::lost_replicas::EXCUSE, lossy >= partition.min_insync())
-            || self.grants(&EXCUSE, lossy >= partition.copies())
+            || self.grants(&EXCUSE, lossy >= partition.min_insync().saturating_sub(dropped).max(1))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use trial_model::event::Event;
+    use trial_model::event::{Event, PartitionState};
 
-    use super::PartitionState;
     use crate::judge::testing::*;
     use crate::trace::world_event::Stop;
 

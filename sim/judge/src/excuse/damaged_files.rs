@@ -1,15 +1,18 @@
 //! A file is damaged in a log that consumers read.
 
 use trial_model::{
+    event::{Event, EventKind},
     protocol::produce::Acks,
+    time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
     history::SentRecord,
     scene::Scene,
-    state::{Partition, Replica},
+    setup::JudgeSetup,
+    state::{DamagedRecords, Lookup, Partition, Replica},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -21,6 +24,33 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/consumer-stops-at-a-damaged-batch"),
 };
+
+/// When coordinators have finished loading each log, and on which brokers.
+#[derive(Default)]
+pub(super) struct CoordinatorLoads(Lookup<TopicPartition, Vec<(NodeId, Instant)>>);
+
+impl ExcuseState for CoordinatorLoads {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            after: &[
+                EventKind::CoordinatorLoaded,
+                EventKind::TransactionsLoaded,
+                EventKind::ShareCoordinatorLoaded,
+            ],
+            ..Hooks::default()
+        }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Event::CoordinatorLoaded { partition, .. }
+        | Event::TransactionsLoaded { partition, .. }
+        | Event::ShareCoordinatorLoaded { partition, .. } = *event
+            && scene.cluster.place(partition).is_some()
+        {
+            self.0.entry(partition).or_default().push((scene.node, scene.at));
+        }
+    }
+}
 
 impl Partition {
     /// Whether the replica on `node` may be elected although damage has shortened its log.
@@ -51,6 +81,23 @@ impl Partition {
                 self.transactions.has_one_across(first.next()) && self.transactions.has_one_across(own)
             })
         })
+    }
+
+    /// A coordinator reads its log only to load it. Afterwards, damage only matters if a follower cannot get past it.
+    fn harms_coordinator(
+        &self,
+        loads: &[(NodeId, Instant)],
+        damage: &DamagedRecords,
+        written: Instant,
+    ) -> bool {
+        let elected = self.leaderships.iter().rfind(|it| it.node == damage.node).map(|it| it.at);
+        let loaded = loads.iter().rfind(|it| it.0 == damage.node).map(|it| it.1);
+        if loaded.is_some_and(|at| elected <= Some(at) && at < damage.since) {
+            let mut replicas = self.truth.iter().flat_map(|it| &it.replicas);
+            return damage.stops_readers
+                && replicas.any(|node| self.replica(*node).is_none_or(|it| it.end < damage.to));
+        }
+        damage.stops_readers || written <= damage.replaced.unwrap_or(damage.since)
     }
 }
 
@@ -96,6 +143,16 @@ impl Scene<'_> {
     /// Whether readers at `next` do not come past a damaged batch of the leader.
     pub(crate) fn is_hidden_by_damage(&self, partition: TopicPartition, next: Offset) -> bool {
         self.grants(&EXCUSE, self.cluster.partition(partition).is_some_and(|it| it.stops_readers(next)))
+    }
+
+    /// Whether a replica has led since its files were damaged. What it has told may lack records from `written` or later.
+    pub(super) fn has_damaged_leader(&self, log: &Partition, written: Instant) -> bool {
+        let loads = self.state::<CoordinatorLoads>();
+        let has_served =
+            |it: &&DamagedRecords| it.replaced.is_some() || log.has_served_since(it.node, it.since);
+        log.damaged.iter().filter(has_served).any(|damage| {
+            loads.0.get(&log.id).is_none_or(|loads| log.harms_coordinator(loads, damage, written))
+        })
     }
 }
 
@@ -255,8 +312,9 @@ mod tests {
         let done = Some(DamageDone { damage: Damage::FileMissing, records: Some((Offset(0), Offset(1))) });
         let after = bench.wait(1).world(WorldEvent::DiskDamaged { node: b(1), hit, done }).wait(1).now();
         let may_lack = |bench: &Bench| {
+            let scene = bench.judge.scene();
             [before, after]
-                .map(|written| bench.judge.cluster().partition(P).unwrap().has_damaged_leader(written))
+                .map(|written| scene.has_damaged_leader(scene.cluster.partition(P).unwrap(), written))
         };
         assert_eq!(may_lack(&bench), [false, false]);
         assert_eq!(may_lack(bench.elect(2, 2, &[1, 2, 3]).leads(2, 2).hosts(2, 2)), [false, false]);

@@ -1,11 +1,18 @@
 //! A topic is deleted while clients write to it or commit.
 
-use trial_model::{time::Instant, units::NodeId};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::ErrorCode,
+    time::Instant,
+    units::{GroupId, NodeId, TopicPartition},
+};
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
     history::{SendOutcome, SentRecord, SettleProgress},
     scene::Scene,
+    setup::JudgeSetup,
+    state::Lookup,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -18,6 +25,30 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("regressions/producer-aborts-records-for-a-deleted-topic"),
 };
 
+/// For each group and partition, the client whose last commit failed because the topic is unknown, and when. The client
+/// tries again until the commit times out.
+#[derive(Default)]
+pub(super) struct CommitsInVain(Lookup<GroupId, Lookup<TopicPartition, (NodeId, Instant)>>);
+
+impl ExcuseState for CommitsInVain {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { after: &[EventKind::CommitFailed], ..Hooks::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Event::CommitFailed {
+            group,
+            partition,
+            error: ErrorCode::UnknownTopicOrPartition,
+            retried: true,
+            ..
+        } = event
+        {
+            self.0.entry(group.clone()).or_default().insert(*partition, (scene.node, scene.at));
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether a producer has sent only records to deleted topics since the faults ended, besides those that timed out.
     pub(crate) fn sends_to_deleted_topics(&self, producer: NodeId, since: &SettleProgress) -> bool {
@@ -28,8 +59,9 @@ impl Scene<'_> {
     /// Whether a member is stuck in `commitSync` because one of its topics was deleted.
     pub(crate) fn commits_to_deleted_topic(&self, member: NodeId) -> bool {
         let Some(owner) = self.cluster.groups.owner(member) else { return false };
-        let Some(group) = self.cluster.groups.group(&owner.group) else { return false };
-        let in_vain = owner.partitions.iter().filter_map(|id| group.progress_in(*id)?.in_vain);
+        let state = self.state::<CommitsInVain>();
+        let Some(failed) = state.0.get(&owner.group) else { return false };
+        let in_vain = owner.partitions.iter().filter_map(|id| failed.get(id).copied());
         self.grants(
             &EXCUSE,
             in_vain

@@ -1,15 +1,16 @@
 //! The only controller loses metadata that it has committed before the flush.
 
 use trial_model::{
-    event::Event,
-    units::{NodeId, Offset, TopicId},
+    event::{Event, EventKind},
+    units::{Offset, TopicId},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
-    found::Violation,
-    scene::{Kind, ReliesOn},
-    state::{Cluster, Lookup},
+    found::{Found, Violation},
+    scene::{Kind, ReliesOn, Scene},
+    setup::JudgeSetup,
+    state::Lookup,
 };
 
 pub(crate) const EXCUSE: Excuse = Excuse {
@@ -79,53 +80,55 @@ impl MetadataScope {
     }
 }
 
-/// What the only voter may lose.
+/// The offset of the newest committed metadata record of each scope.
 #[derive(Default)]
-pub(crate) struct EarlyCommits {
-    /// The offset of the newest committed record of each scope.
-    newest: Lookup<MetadataScope, Offset>,
-    /// How much it had flushed when it last stopped, if it had committed more.
-    flushed: Option<Offset>,
-}
+pub(super) struct EarlyCommits(Lookup<MetadataScope, Offset>);
 
-impl Cluster {
-    /// Takes the end of a process, after the judge has applied it.
-    pub(crate) fn note_unflushed_commits(&mut self, node: NodeId, lost_disk: bool) {
-        let quorum = &self.quorum;
-        if quorum.majority() == 1 && quorum.members().contains(node) {
-            // A disk that lies about its flushes is another cause.
-            let own = quorum.log.replica(node).filter(|it| !lost_disk && !it.deceived);
-            self.early_commits.flushed =
-                own.map(|it| it.flushed).filter(|it| *it < quorum.log.high_watermark);
+impl ExcuseState for EarlyCommits {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[
+                EventKind::TopicCreated,
+                EventKind::TopicDeleted,
+                EventKind::LeaderElected,
+                EventKind::IsrShrunk,
+                EventKind::IsrExpanded,
+                EventKind::PartitionChanged,
+                EventKind::ReplicasMoved,
+                EventKind::DirectoryAssigned,
+                EventKind::BrokerRegistered,
+                EventKind::BrokerFenced,
+                EventKind::BrokerUnfenced,
+                EventKind::BrokerLeaving,
+                EventKind::BrokerUnregistered,
+                EventKind::DirectoriesOnline,
+                EventKind::QuotaChanged,
+                EventKind::AclChanged,
+                EventKind::PasswordChanged,
+                EventKind::ProducerIdsAllocated,
+                EventKind::FeatureLevelChanged,
+                EventKind::SettingChanged,
+                EventKind::QuorumLeaderElected,
+            ],
+            ..Hooks::default()
         }
     }
 
-    /// Whether a new quorum leader whose log has this end lacks early commits, and nothing else.
-    pub(crate) fn lacks_early_commits(&self, end: Offset) -> bool {
-        let unflushed = self.early_commits.flushed.map(|it| it..self.quorum.log.high_watermark);
-        self.quorum.majority() == 1 && unflushed.is_some_and(|it| it.contains(&end))
-    }
-
-    /// Takes an event before the judge applies it. Returns what the controller forgets with it.
-    #[inline]
-    pub(crate) fn note_early_commits(&mut self, event: &Event) -> Option<Vec<MetadataScope>> {
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         if let Some((scope, at)) = MetadataScope::of(event) {
-            let newest = self.early_commits.newest.entry(scope).or_insert(at);
+            let newest = self.0.entry(scope).or_insert(at);
             *newest = at.max(*newest);
         }
-        let Event::QuorumLeaderElected { log_end, .. } = *event else { return None };
-        let is_lost = self.lacks_early_commits(log_end);
-        self.early_commits.flushed = None;
-        is_lost.then(|| self.forget_metadata_from(log_end))
-    }
-
-    fn forget_metadata_from(&mut self, from: Offset) -> Vec<MetadataScope> {
-        // Other records will take these offsets. The first is the new leader's control record.
-        self.truth.0 = self.truth.0.min(from);
-        let lost = self.early_commits.newest.iter().filter(|it| *it.1 >= from).map(|it| *it.0);
-        // A broker whose snapshot has lost records never reads those that replace them.
-        let is_in_snapshot = self.quorum.snapshots.iter().any(|(_, end)| *end > from);
-        lost.chain([if is_in_snapshot { MetadataScope::AllTopics } else { MetadataScope::Log }]).collect()
+        let quorum = &scene.cluster.quorum;
+        if let Event::QuorumLeaderElected { log_end, .. } = *event
+            && quorum.lacks_early_commits(log_end)
+            && !scene.setup.demands("quorum_leader_has_all_committed")
+        {
+            found.forgotten.extend(self.0.iter().filter(|it| *it.1 >= log_end).map(|it| *it.0));
+            // A broker whose snapshot has lost records never reads those that replace them.
+            let is_in_snapshot = quorum.snapshots.iter().any(|(_, end)| *end > log_end);
+            found.forgotten.push(if is_in_snapshot { MetadataScope::AllTopics } else { MetadataScope::Log });
+        }
     }
 }
 

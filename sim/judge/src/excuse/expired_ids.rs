@@ -1,9 +1,18 @@
 //! The transactional id of a producer expires.
 
-use trial_model::{protocol::transactions::TransactionState, units::NodeId};
+use std::collections::BTreeSet;
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::CoordinatedTransaction, transactions::TransactionOutcome};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::transactions::TransactionState,
+    units::{NodeId, TransactionalId},
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found, scene::Scene, setup::JudgeSetup, state::CoordinatedTransaction,
+    transactions::TransactionOutcome,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "expired_ids",
@@ -15,13 +24,34 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/producer-rests-until-its-id-expires"),
 };
 
+/// The ids that have expired at some time, without an open transaction.
+#[derive(Default)]
+pub(super) struct ExpiredIds(BTreeSet<TransactionalId>);
+
+impl ExcuseState for ExpiredIds {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::TransactionStateChanged], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Event::TransactionStateChanged { transactional_id, state: TransactionState::Dead, .. } = event
+            && scene
+                .cluster
+                .transactions
+                .get(transactional_id)
+                .is_some_and(|it| it.state != TransactionState::Ongoing)
+        {
+            self.0.insert(transactional_id.clone());
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether the client has rested until its transactional id expired. It may do so again.
     pub(super) fn has_expired_id(&self, client: NodeId) -> bool {
         self.grants(
             &EXCUSE,
-            self.transactional_id_of(client)
-                .is_some_and(|it| self.cluster.transactions.expired.contains(&it.id)),
+            self.transactional_id_of(client).is_some_and(|it| self.state::<ExpiredIds>().0.contains(&it.id)),
         )
     }
 
@@ -29,7 +59,7 @@ impl Scene<'_> {
     /// its input has no results, it rests until each commit, and then reads that input again.
     pub(crate) fn commits_after_expiry(&self, check: &str, client: NodeId) -> bool {
         use TransactionOutcome::{Committed, Committing, Open};
-        let expired = &self.cluster.transactions.expired;
+        let expired = &self.state::<ExpiredIds>().0;
         if expired.is_empty() || self.setup.demands(check) {
             return false;
         }

@@ -1,17 +1,22 @@
 //! The wall clock of a server stays so far ahead that valid tokens have expired by it.
 
+use std::collections::BTreeMap;
+
 use trial_model::{
-    security::{AuthSetup, ListenerSecurity, Mechanism},
+    event::{Event, EventKind},
+    security::{AuthFailure, AuthSetup, ListenerSecurity, Mechanism},
     units::{NodeId, NodeRole},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::{
     check::CheckInfo,
     judge::{
         scene::{Scene, is_led},
+        setup::JudgeSetup,
         state::Partition,
     },
+    trace::world_event::WorldEvent,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -23,6 +28,45 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "KIP-368",
     on_kafka: OnKafka::Seen("excuses/wrong-clock-ends-every-session"),
 };
+
+/// The clocks by which tokens expire, and what servers have made of them.
+#[derive(Default)]
+pub(super) struct ExpiredTokens {
+    /// How far `clock_jump` has moved each clock, in nanoseconds.
+    jumped: BTreeMap<NodeId, i64>,
+    /// Whether each server has ended a session or rejected a token as expired. Kafka's servers do not show their
+    /// handshakes, and have no entry for an accepted one.
+    has_rejected: BTreeMap<NodeId, bool>,
+}
+
+impl ExcuseState for ExpiredTokens {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            after: &[EventKind::Authenticated, EventKind::AuthenticationFailed, EventKind::SessionEnded],
+            ..Hooks::default()
+        }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        match event {
+            Event::Authenticated { .. } => _ = self.has_rejected.entry(scene.node).or_default(),
+            Event::AuthenticationFailed { server, why, .. } if matches!(**why, AuthFailure::TokenExpired) => {
+                self.has_rejected.insert(*server, true);
+            }
+            Event::SessionEnded { .. } => _ = self.has_rejected.insert(scene.node, true),
+            _ => {}
+        }
+    }
+
+    fn after_world(&mut self, scene: Scene<'_>, event: &WorldEvent) {
+        let WorldEvent::FaultBegan { id, nodes: Some(nodes) } = event else { return };
+        let Some((_, by)) = scene.setup.clock_jumps.iter().find(|(fault, _)| fault == id) else { return };
+        for node in nodes.iter() {
+            let ahead = self.jumped.entry(node).or_default();
+            *ahead = ahead.saturating_add(*by);
+        }
+    }
+}
 
 /// The checks of work that brokers do among themselves. Others may need a new topic, producer ids or an operator.
 const WITHOUT_CONTROLLER: [&str; 5] = [
@@ -37,7 +81,7 @@ impl Scene<'_> {
     /// Whether a server takes valid tokens for expired on this listener. A token is refreshed when a fifth of its
     /// lifetime is left.
     fn rejects_tokens(&self, server: NodeId, listener: fn(&AuthSetup) -> ListenerSecurity) -> bool {
-        let ahead = self.cluster.clocks.jumped.get(&server).and_then(|it| u128::try_from(*it).ok());
+        let ahead = self.state::<ExpiredTokens>().jumped.get(&server).and_then(|it| u128::try_from(*it).ok());
         self.setup.security.as_deref().is_some_and(|it| {
             listener(it).sasl == Some(Mechanism::OAuthBearer)
                 && ahead > Some(it.token_lifetime.as_nanos() / 5)
@@ -56,7 +100,7 @@ impl Scene<'_> {
             && self.rejects_tokens(node, |it| it.controllers)
             && self.controller().is_none_or(|it| it == node)
             && self.cluster.alive(node)
-            && self.cluster.access.has_rejected.get(&node) != Some(&false)
+            && self.state::<ExpiredTokens>().has_rejected.get(&node) != Some(&false)
     }
 
     /// Whether a broker or a partition waits for the controller.
@@ -71,7 +115,7 @@ impl Scene<'_> {
 
     /// Whether a partition needs such a controller to get a leader.
     pub(crate) fn lacks_leader_for_tokens(&self, partition: &Partition) -> bool {
-        let is_blocked = self.cluster.clocks.jumped.keys().any(|it| self.blocks_metadata(*it));
+        let is_blocked = self.state::<ExpiredTokens>().jumped.keys().any(|it| self.blocks_metadata(*it));
         self.grants(&EXCUSE, is_blocked && !is_led(*self, partition))
     }
 
@@ -94,8 +138,8 @@ impl Scene<'_> {
             }
         };
         // No node halts because of a token.
-        let waits =
-            check.name != "nodes_stay_up" && self.cluster.clocks.jumped.keys().copied().any(is_needed);
+        let waits = check.name != "nodes_stay_up"
+            && self.state::<ExpiredTokens>().jumped.keys().copied().any(is_needed);
         self.grants(&EXCUSE, waits && !self.setup.demands(check.name))
     }
 

@@ -1,14 +1,16 @@
 //! A broker knows only the last batch of each producer after a start.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ErrorCode,
     time::Instant,
     units::{NodeId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka, late_batches::LateBatches};
-use crate::judge::{scene::Scene, state::Lookup, transactions::SentTransaction};
+use super::{Excuse, ExcuseState, Hooks, OnKafka, late_batches::LateBatches};
+use crate::judge::{
+    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_batches",
@@ -24,38 +26,38 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// When replicas were loaded from their disks.
 #[derive(Default)]
-pub(crate) struct ForgottenBatches {
+pub(super) struct ForgottenBatches {
     loaded: Lookup<(TopicPartition, NodeId), Instant>,
 }
 
-impl ForgottenBatches {
-    /// A broker has loaded a log.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for ForgottenBatches {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::Recovered], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         if let Event::Recovered { partition, .. } = event {
             self.loaded.insert((*partition, scene.node), scene.at);
         }
     }
+}
 
+impl Scene<'_> {
     /// Whether a leader may have forgotten a batch of this transaction that the producer has sent again.
     ///
     /// Kafka: `ProducerStateManager.writeSnapshot` saves one batch of the five that a leader remembers.
-    pub(crate) fn excuses(
-        &self,
-        scene: Scene<'_>,
-        retries: &LateBatches,
-        transaction: &SentTransaction,
-        error: ErrorCode,
-    ) -> bool {
+    pub(super) fn has_forgotten_batch(&self, transaction: &SentTransaction, error: ErrorCode) -> bool {
+        let (state, retries) = (self.state::<ForgottenBatches>(), self.state::<LateBatches>());
         let is_during = |at: Option<&Instant>| at.is_some_and(|at| *at >= transaction.began);
         let has_forgotten = |partition| {
-            let leader = scene.cluster.partition(partition).and_then(|it| it.truth.as_ref()?.leader);
-            is_during(retries.last_repeated(partition, scene.node))
-                && leader.is_some_and(|leader| is_during(self.loaded.get(&(partition, leader))))
+            let leader = self.cluster.partition(partition).and_then(|it| it.truth.as_ref()?.leader);
+            is_during(retries.last_repeated(partition, self.node))
+                && leader.is_some_and(|leader| is_during(state.loaded.get(&(partition, leader))))
         };
-        scene.grants(
+        self.grants(
             &EXCUSE,
             error == ErrorCode::OutOfOrderSequenceNumber
-                && scene.partitions_of(transaction).any(has_forgotten),
+                && self.partitions_of(transaction).any(has_forgotten),
         )
     }
 }

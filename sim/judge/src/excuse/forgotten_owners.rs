@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
-    event::{Event, GroupState},
+    event::{Event, EventKind, GroupState},
     time::Instant,
     units::GroupId,
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::groups::OwnedPartitions};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{scene::Scene, setup::JudgeSetup, state::groups::OwnedPartitions};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_owners",
@@ -24,16 +24,19 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// The groups that have lost their assignments.
 #[derive(Default)]
-pub(crate) struct ForgottenOwners {
+pub(super) struct ForgottenOwners {
     /// The classic groups that have not been stable since.
     classic: BTreeSet<GroupId>,
     /// When each was last converted so.
     converted: BTreeMap<GroupId, Instant>,
 }
 
-impl ForgottenOwners {
-    /// Processes an event, before the judge applies it.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for ForgottenOwners {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { before: &[EventKind::GroupStateChanged], ..Hooks::default() }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
         use GroupState::{Assigning, CompletingRebalance, PreparingRebalance, Reconciling, Stable};
         let Event::GroupStateChanged { group, state, .. } = event else { return };
         let groups = &scene.cluster.groups;
@@ -61,12 +64,15 @@ impl ForgottenOwners {
             }
         }
     }
+}
 
+impl Scene<'_> {
     /// Whether such a conversion came after one member had got its partitions, and before the other one.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, check: &str, owners: [&OwnedPartitions; 2]) -> bool {
+    pub(crate) fn has_forgotten_owner(&self, check: &str, owners: [&OwnedPartitions; 2]) -> bool {
+        let state = self.state::<ForgottenOwners>();
         let is_between = |at: &Instant| (owners[0].since < *at) != (owners[1].since < *at);
-        let is_forgotten = self.converted.get(&owners[0].group).is_some_and(is_between);
-        scene.grants(&EXCUSE, is_forgotten && !scene.setup.demands(check))
+        let is_forgotten = state.converted.get(&owners[0].group).is_some_and(is_between);
+        self.grants(&EXCUSE, is_forgotten && !self.setup.demands(check))
     }
 }
 

@@ -1,12 +1,21 @@
 //! A leader does not know an idempotent producer.
 
-use trial_model::{time::Instant, units::NodeId};
+use std::collections::BTreeMap;
 
-use super::{Excuse, OnKafka};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::ErrorCode,
+    time::Instant,
+    units::{NodeId, Offset, TopicPartition},
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka, missing_snapshots::MissingSnapshots};
 use crate::judge::{
+    found::Found,
     history::{SendOutcome, SentRecord},
     scene::Scene,
-    state::Partition,
+    setup::JudgeSetup,
+    state::{Lookup, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -19,32 +28,83 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("regressions/retry-is-appended-again-after-delete-records"),
 };
 
-impl Partition {
-    /// The replica on `node` does not know all producers from now on.
-    pub(crate) fn forgets_producers(&mut self, now: Instant, node: NodeId) {
-        self.forgetful_since.get_or_insert(now);
-        if self.forgetful.iter().all(|(known, _)| *known != node) {
-            self.forgetful.push((node, now));
+/// The replicas that do not know all producers, and the requests that may still reach them.
+#[derive(Default)]
+pub(super) struct ForgottenProducers {
+    /// When each replica first skipped records that were deleted, or recovered a log that begins behind them.
+    forgetful: Lookup<TopicPartition, BTreeMap<NodeId, Instant>>,
+    /// When producers sent a batch again whose request had got no answer.
+    unanswered: Vec<(Instant, NodeId, TopicPartition)>,
+}
+
+impl ExcuseState for ForgottenProducers {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[EventKind::Truncated, EventKind::Appended, EventKind::Recovered],
+            after: &[EventKind::BatchRetried],
+            ..Hooks::default()
         }
     }
 
-    /// When such replicas have begun to lead.
-    fn forgetful_leaderships(&self) -> impl Iterator<Item = Instant> {
-        self.forgetful.iter().flat_map(|(node, since)| {
-            self.leaderships.iter().filter(|led| led.node == *node && led.at >= *since).map(|led| led.at)
-        })
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let (id, forgets) = match *event {
+            Event::Truncated { partition, from, to, .. } => (partition, to > from),
+            // All records were deleted, and the log starts again with a batch that begins before the log's start
+            // (KAFKA-6975).
+            Event::Appended { partition, base, .. } => {
+                let replica = scene.cluster.partition(partition).and_then(|it| it.replica(scene.node));
+                (partition, replica.is_some_and(|it| it.open && base < it.end))
+            }
+            // While a broker recovers its first segment, it deletes all producer snapshots. What it then reads does not
+            // name the producers of records before the start.
+            // If damage has shortened the log, the broker deletes the snapshots behind its end, also after a clean shutdown.
+            Event::Recovered { partition, start, clean, ref damage, .. } => {
+                let is_shortened = damage.0.iter().any(|it| it.to.is_none());
+                (partition, (!clean || is_shortened) && start > Offset::ZERO)
+            }
+            _ => return,
+        };
+        if forgets {
+            self.forgetful.entry(id).or_default().entry(scene.node).or_insert(scene.at);
+        }
     }
 
-    pub(super) fn has_had_forgetful_leader(&self) -> bool {
-        self.forgetful_leaderships().next().is_some()
-    }
-
-    pub(super) fn why_forgetful(&self) -> &'static Excuse {
-        if self.may_forget_transactions { &super::missing_snapshots::EXCUSE } else { &EXCUSE }
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Event::BatchRetried {
+            partition,
+            error: ErrorCode::RequestTimedOut | ErrorCode::NetworkException,
+            ..
+        } = event
+        {
+            self.unanswered.push((scene.at, scene.node, *partition));
+        }
     }
 }
 
 impl Scene<'_> {
+    /// Whether a replica has begun to lead at a time that `fits`, when it did not know all producers.
+    fn has_forgetful_leader(&self, partition: &Partition, fits: impl Fn(Instant) -> bool) -> bool {
+        let (own, snapshots) = (self.state::<ForgottenProducers>(), self.state::<MissingSnapshots>());
+        let forgetful = [&own.forgetful, &snapshots.forgetful].map(|all| all.get(&partition.id));
+        forgetful.into_iter().flatten().flatten().any(|(node, since)| {
+            partition.leaderships.iter().any(|led| led.node == *node && led.at >= *since && fits(led.at))
+        })
+    }
+
+    pub(super) fn has_had_forgetful_leader(&self, partition: &Partition) -> bool {
+        self.has_forgetful_leader(partition, |_| true)
+    }
+
+    /// Whether any replica, leader or not, may not know all producers.
+    pub(crate) fn has_forgetful_replica(&self, partition: &Partition) -> bool {
+        self.state::<ForgottenProducers>().forgetful.contains_key(&partition.id)
+            || self.may_forget_transactions(partition)
+    }
+
+    pub(super) fn why_forgetful(&self, partition: &Partition) -> &'static Excuse {
+        if self.may_forget_transactions(partition) { &super::missing_snapshots::EXCUSE } else { &EXCUSE }
+    }
+
     /// Whether a leader may take a repetition of this record for a new one.
     ///
     /// Followers rebuild producer state from the records that they copy. Suppose a follower starts after old records
@@ -53,12 +113,12 @@ impl Scene<'_> {
     pub(super) fn may_forget_producer_of(&self, partition: &Partition, sent: &SentRecord) -> bool {
         let meets =
             |began: Instant| sent.at <= began && (sent.told >= began || self.may_still_come(partition, sent));
-        self.grants(partition.why_forgetful(), partition.forgetful_leaderships().any(meets))
+        self.grants(self.why_forgetful(partition), self.has_forgetful_leader(partition, meets))
     }
 
     /// Whether a request with this record has got no answer.
     pub(super) fn may_still_come(&self, partition: &Partition, sent: &SentRecord) -> bool {
-        let all = &self.history.unanswered;
+        let all = &self.state::<ForgottenProducers>().unanswered;
         let since = all[all.partition_point(|it| it.0 < sent.at)..].iter();
         matches!(sent.outcome, SendOutcome::InFlight | SendOutcome::Unknown)
             || since.take_while(|it| it.0 <= sent.told).any(|it| (it.1, it.2) == (sent.node, partition.id))

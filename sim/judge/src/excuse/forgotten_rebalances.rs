@@ -1,12 +1,7 @@
 //! A coordinator loads a downgraded group before its members have joined again.
 
-use trial_model::event::{Event, GroupState};
-
 use super::{Excuse, OnKafka};
-use crate::judge::{
-    scene::Scene,
-    state::{Groups, groups::Group},
-};
+use crate::judge::{scene::Scene, state::groups::Group};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_rebalances",
@@ -17,31 +12,6 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "KIP-848",
     on_kafka: OnKafka::Seen("excuses/coordinator-forgets-the-rebalance-of-a-downgrade"),
 };
-
-impl Groups {
-    /// Takes an event before the judge applies it, also one of an unregistered coordinator.
-    #[inline]
-    pub(crate) fn note_downgrade(&mut self, event: &Event) {
-        let Event::GroupStateChanged { group, state, generation, coordinator, .. } = event else { return };
-        let Some(group) = self.group_mut(group) else { return };
-        match state {
-            GroupState::PreparingRebalance if group.is_modern() && *coordinator >= group.coordinator.1 => {
-                group.downgraded_in = Some(*generation);
-                // If the downgrade does not last, the next coordinator reports the members again.
-                group.standings.clear();
-            }
-            GroupState::Dead => group.downgraded_in = None,
-            _ => {}
-        }
-    }
-}
-
-impl Group {
-    /// Whether no rebalance has ended since its downgrade.
-    pub(crate) fn is_as_downgraded(&self) -> bool {
-        self.downgraded_in == Some(self.generation) && !self.is_modern()
-    }
-}
 
 impl Scene<'_> {
     /// Whether a partition of this stable group may have no owner.

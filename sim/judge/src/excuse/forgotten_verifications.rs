@@ -1,14 +1,16 @@
 //! A replica is moved away and back while a batch waits there for the coordinator.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ErrorCode,
     time::Instant,
     units::{NodeId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Lookup, transactions::SentTransaction};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_verifications",
@@ -22,30 +24,36 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// When each replica was last deleted.
 #[derive(Default)]
-pub(crate) struct ForgottenVerifications {
+pub(super) struct ForgottenVerifications {
     deleted: Lookup<(TopicPartition, NodeId), Instant>,
 }
 
-impl ForgottenVerifications {
-    /// A broker has stopped a replica.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for ForgottenVerifications {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::ReplicaStopped], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         if let Event::ReplicaStopped { partition, deleted: true, .. } = event {
             self.deleted.insert((*partition, scene.node), scene.at);
         }
     }
+}
 
+impl Scene<'_> {
     /// Whether the leader of a partition of this transaction has had another log when the transaction began.
     ///
     /// Kafka: `UnifiedLog.batchMissingRequiredVerification` looks for the guard of the request in the present log.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction, error: ErrorCode) -> bool {
+    pub(super) fn has_forgotten_verification(&self, transaction: &SentTransaction, error: ErrorCode) -> bool {
+        let state = self.state::<ForgottenVerifications>();
         let has_forgotten = |partition| {
-            let leader = scene.cluster.partition(partition).and_then(|it| it.truth.as_ref()?.leader);
-            let deleted = leader.and_then(|leader| self.deleted.get(&(partition, leader)));
+            let leader = self.cluster.partition(partition).and_then(|it| it.truth.as_ref()?.leader);
+            let deleted = leader.and_then(|leader| state.deleted.get(&(partition, leader)));
             deleted.is_some_and(|at| *at >= transaction.began)
         };
-        scene.grants(
+        self.grants(
             &EXCUSE,
-            error == ErrorCode::InvalidTxnState && scene.partitions_of(transaction).any(has_forgotten),
+            error == ErrorCode::InvalidTxnState && self.partitions_of(transaction).any(has_forgotten),
         )
     }
 }

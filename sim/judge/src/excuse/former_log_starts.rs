@@ -2,13 +2,13 @@
 
 use trial_model::{
     disk::FileKind,
-    event::{BrokerState, Event},
+    event::{BrokerState, Event, EventKind},
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::{
-    judge::{scene::Scene, state::Lookup},
+    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup},
     scenario::damage::Damage,
     trace::world_event::WorldEvent,
 };
@@ -25,25 +25,26 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// Why the checkpoint of a broker may have a wrong log start.
 #[derive(Default)]
-pub(crate) struct FormerLogStarts {
+pub(super) struct FormerLogStarts {
     /// The highest start that each replica has given up since it last recovered its log.
     given_up: Lookup<(NodeId, TopicPartition), Offset>,
     /// Brokers in whose checkpoint a bit has flipped since they last loaded their logs.
     flipped: NodeSet,
 }
 
-impl FormerLogStarts {
-    /// Takes an event from outside.
-    pub(crate) fn world(&mut self, event: &WorldEvent) {
-        if let WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } = event
-            && (file.kind, done.damage) == (FileKind::LogStarts, Damage::ByteFlipped)
-        {
-            self.flipped.insert(*node);
+impl ExcuseState for FormerLogStarts {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[EventKind::BrokerStateChanged, EventKind::Recovered, EventKind::Truncated],
+            ..Hooks::default()
         }
     }
 
-    /// Takes an event before the judge applies it. Kafka's `LogManager.truncateTo` saves only the recovery points.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+    /// Kafka's `LogManager.truncateTo` saves only the recovery points.
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Event::Recovered { partition, .. } = *event {
+            self.given_up.remove(&(scene.node, partition));
+        }
         if let Event::BrokerStateChanged { state: BrokerState::Starting } = event {
             self.flipped.remove(scene.node);
         }
@@ -55,15 +56,24 @@ impl FormerLogStarts {
         }
     }
 
-    /// Notes a recovery. Returns whether the log may be empty at `start`, behind the end that it had.
-    pub(crate) fn recovers(&mut self, node: NodeId, partition: TopicPartition, start: Offset) -> bool {
-        self.given_up.remove(&(node, partition)).is_some_and(|former| start <= former)
-            || self.flipped.contains(node)
+    fn after_world(&mut self, _: Scene<'_>, event: &WorldEvent) {
+        if let WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } = event
+            && (file.kind, done.damage) == (FileKind::LogStarts, Damage::ByteFlipped)
+        {
+            self.flipped.insert(*node);
+        }
     }
 }
 
 impl Scene<'_> {
-    /// Takes whether a checkpoint may have a start behind the log end, as [`FormerLogStarts::recovers`] tells.
+    /// Whether the scene's broker may recover an empty log at `start`, behind the end that it had. Ask before the recovery is applied.
+    pub(crate) fn may_recover_at(&self, partition: TopicPartition, start: Offset) -> bool {
+        let state = self.state::<FormerLogStarts>();
+        state.given_up.get(&(self.node, partition)).is_some_and(|former| start <= *former)
+            || state.flipped.contains(self.node)
+    }
+
+    /// Takes whether a checkpoint may have a start behind the log end, as [`Scene::may_recover_at`] tells.
     pub(crate) fn excuses_log_start(&self, is_former: bool) -> bool {
         self.grants(&EXCUSE, is_former)
     }

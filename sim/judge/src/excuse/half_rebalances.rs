@@ -1,9 +1,23 @@
 //! A static member returns with a new member id between the two halves of a cooperative rebalance.
 
-use trial_model::units::TopicPartition;
+use std::collections::BTreeMap;
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::groups::Group};
+use trial_model::{
+    event::{Event, EventKind, GroupState},
+    time::Instant,
+    units::{GroupId, MemberId, NodeId, TopicPartition},
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::{
+    judge::{
+        found::Found,
+        scene::Scene,
+        setup::JudgeSetup,
+        state::groups::{Group, OwnedPartitions},
+    },
+    trace::world_event::WorldEvent,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "half_rebalances",
@@ -15,17 +29,96 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("regressions/static-member-polls-too-late-between-rebalances"),
 };
 
+/// What members have given up, and when static members have returned.
+#[derive(Default)]
+pub(super) struct HalfRebalances {
+    /// Partitions that members gave up because of the current assignment of their group.
+    given_up: Vec<GivenUp>,
+    /// What members owned when they died, left or lost their partitions, until their next assignment.
+    interrupted: Vec<OwnedPartitions>,
+    /// When static members last joined a stable group. A member that replaces another one causes no rebalance there.
+    returned: BTreeMap<(GroupId, MemberId), Instant>,
+}
+
+/// A partition that a member owned until a new assignment.
+struct GivenUp {
+    group: GroupId,
+    /// The generation of the assignment.
+    generation: i32,
+    partition: TopicPartition,
+    by: NodeId,
+    /// When it gave the partition up. If it never applied the assignment, when that was computed.
+    at: Instant,
+}
+
+impl ExcuseState for HalfRebalances {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::PartitionsOwned, EventKind::MemberAdded], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let groups = &scene.cluster.groups;
+        match event {
+            Event::PartitionsOwned { lost, .. } if *lost || groups.left.contains(&scene.node) => {
+                self.interrupt(scene, scene.node)
+            }
+            Event::PartitionsOwned { group, generation, partitions, .. } => {
+                self.gives_up(scene, group, *generation, partitions)
+            }
+            Event::MemberAdded { group, member, instance: Some(_), .. }
+                if groups.group(group).is_some_and(|it| it.state == GroupState::Stable) =>
+            {
+                self.returned.insert((group.clone(), member.clone()), scene.at);
+            }
+            _ => {}
+        }
+    }
+
+    fn before_world(&mut self, scene: Scene<'_>, event: &WorldEvent) {
+        if let WorldEvent::NodeStopped { node, .. } = *event {
+            self.interrupt(scene, node);
+        }
+    }
+}
+
+impl HalfRebalances {
+    /// Remembers what a member had before the assignment of this generation, and does not have after it.
+    fn gives_up(&mut self, scene: Scene<'_>, group: &GroupId, generation: i32, has: &[TopicPartition]) {
+        let (now, node, groups) = (scene.at, scene.node, &scene.cluster.groups);
+        let interrupted = self.interrupted.extract_if(.., |it| it.node == node).last();
+        let made = groups.group(group).and_then(|it| it.assigned_in(generation));
+        let Some(made) = made else { return };
+        let before = interrupted.as_ref().or_else(|| groups.owners.iter().find(|it| it.node == node));
+        let Some(before) = before.filter(|it| it.group == *group && it.since < made) else { return };
+        self.given_up.retain(|it| it.group != *group || it.generation == generation);
+        let gone = before.partitions.iter().filter(|it| !has.contains(it));
+        let (group, by, at) = (group.clone(), node, if interrupted.is_some() { made } else { now });
+        self.given_up.extend(gone.map(|partition| GivenUp {
+            group: group.clone(),
+            generation,
+            partition: *partition,
+            by,
+            at,
+        }));
+    }
+
+    /// A member stops owning its partitions, and no assignment has told it to.
+    fn interrupt(&mut self, scene: Scene<'_>, node: NodeId) {
+        let owned = scene.cluster.groups.owner(node).filter(|it| !it.partitions.is_empty()).cloned();
+        self.interrupted.extend(owned);
+    }
+}
+
 impl Scene<'_> {
     /// Whether a partition may have no owner: the member that had to give it up in the current generation was to join
     /// again, and was replaced before.
     pub(crate) fn excuses_half_rebalance(&self, group: &Group, partition: TopicPartition) -> bool {
+        let state = self.state::<HalfRebalances>();
         self.grants(
             &EXCUSE,
-            self.cluster.groups.given_up.iter().any(|it| {
-                let returned = group.instances.iter().any(|instance| {
-                    instance.met_stable
-                        && instance.at > it.at
-                        && group.node_of(&instance.member) == Some(it.by)
+            state.given_up.iter().any(|it| {
+                let returned = state.returned.iter().any(|((id, member), at)| {
+                    *id == group.id && *at > it.at && group.node_of(member) == Some(it.by)
                 });
                 it.group == group.id
                     && it.generation == group.generation

@@ -41,7 +41,7 @@ impl Scene<'_> {
 
     /// Whether the run has ended. Some excuses count only then: until then, the judge waits.
     pub(super) fn is_over(&self) -> bool {
-        self.cluster.throttled.is_over || self.hearing.is_some_and(|it| it.is_at_end)
+        self.excuse_states.is_over || self.hearing.is_some_and(|it| it.is_at_end)
     }
 
     /// The excuse because of which `is_excused` holds. Only a condition of an excuse can excuse anything.

@@ -8,13 +8,13 @@ use std::{
 };
 
 use trial_model::{
-    event::{Event, ReplicaRole},
+    event::{Event, EventKind, ReplicaRole},
     protocol::transactions::TransactionResult,
     time::Instant,
     units::{GroupId, NodeId, Offset, ProducerId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
     history::SentRecord,
     scene::Scene,
@@ -69,15 +69,27 @@ struct Served {
 
 /// The aborted transactions that Kafka may omit from fetch responses.
 #[derive(Default)]
-pub(crate) struct HiddenAborts {
+pub(super) struct HiddenAborts {
     logs: Lookup<TopicPartition, Log>,
     served: Vec<Served>,
 }
 
-impl HiddenAborts {
-    /// Processes an event.
-    #[inline]
-    pub(crate) fn hear(&mut self, setup: &JudgeSetup, at: Instant, node: NodeId, event: &Event) {
+impl ExcuseState for HiddenAborts {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            after: &[
+                EventKind::TransactionBegan,
+                EventKind::MarkerAppended,
+                EventKind::Appended,
+                EventKind::ReadServed,
+                EventKind::ShareAcquired,
+            ],
+            ..Hooks::default()
+        }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        let Scene { at, node, setup, .. } = scene;
         match *event {
             Event::TransactionBegan { partition, producer, .. } => {
                 self.logs.entry(partition).or_default().producers.insert(producer);
@@ -116,7 +128,9 @@ impl HiddenAborts {
             _ => {}
         }
     }
+}
 
+impl HiddenAborts {
     fn serves(
         &mut self,
         at: Instant,
@@ -199,7 +213,8 @@ impl Scene<'_> {
         partition: TopicPartition,
         is_meant: impl Fn(&Served) -> bool,
     ) -> bool {
-        let mut served = self.history.hidden_aborts.served.iter();
+        let state = self.state::<HiddenAborts>();
+        let mut served = state.served.iter();
         self.grants(
             &EXCUSE,
             served.any(|it| it.partition == partition && is_meant(it)) && !self.setup.demands(check),
@@ -226,7 +241,7 @@ impl Scene<'_> {
                 (offsets.start.0..offsets.end.0).map(Offset).find(is_aborted)?,
             ))
         };
-        self.history.hidden_aborts.served.iter().filter_map(read).collect()
+        self.state::<HiddenAborts>().served.iter().filter_map(read).collect()
     }
 
     /// When a program with `isolation.level=read_committed` got these records in a response that lacks their transaction.
@@ -260,43 +275,39 @@ mod tests {
     /// `.` is another record, and a space ends a fetch. Returns what is hidden when `server` serves the log up to `end`.
     fn hidden(log: &str, server: u32, end: u64) -> Vec<u64> {
         let mut hidden = HiddenAborts::default();
-        Bench::with("no_aborted_reads", |setup| {
-            let (partition, epoch, leader) = (P, ProducerEpoch(0), LeaderEpoch(1));
-            let batches = log.split(' ').zip(0..).flat_map(|(it, nth)| it.chars().map(move |it| (it, nth)));
-            let mut first = None;
-            for ((batch, fetch), at) in batches.zip((0..).map(Offset)) {
-                let (producer, control) = (ProducerId(u64::from(batch == 'b')), batch.is_uppercase());
-                let mut say = |nth: u32, event: Event| hidden.hear(setup, Instant(fetch), b(nth), &event);
-                if control {
-                    let (result, coordinator) = (if batch == 'A' { Abort } else { Commit }, leader);
-                    say(
-                        1,
-                        Event::MarkerAppended { partition, producer, epoch, result, coordinator, first, at },
-                    );
-                } else if batch != '.' {
-                    first = if batch == 'a' { Some(at) } else { first };
-                    say(1, Event::TransactionBegan { partition, producer, epoch, first: at });
-                }
-                for (nth, role) in [(1, Leader), (2, Follower)] {
-                    let appended = Event::Appended {
-                        partition,
-                        role,
-                        base: at,
-                        end: at.next(),
-                        epoch: leader,
-                        crc: 0,
-                        producer: stamp(producer.0, 0, 0),
-                        control,
-                        max_timestamp: Timestamp(0),
-                    };
-                    say(nth, appended);
-                }
+        let bench = Bench::of("no_aborted_reads");
+        let scene = |at: u64, nth: u32| Scene { at: Instant(at), node: b(nth), ..bench.judge.scene() };
+        let (partition, epoch, leader) = (P, ProducerEpoch(0), LeaderEpoch(1));
+        let batches = log.split(' ').zip(0..).flat_map(|(it, nth)| it.chars().map(move |it| (it, nth)));
+        let mut first = None;
+        for ((batch, fetch), at) in batches.zip((0..).map(Offset)) {
+            let (producer, control) = (ProducerId(u64::from(batch == 'b')), batch.is_uppercase());
+            let mut say = |nth: u32, event: Event| hidden.after(scene(fetch, nth), &event);
+            if control {
+                let (result, coordinator) = (if batch == 'A' { Abort } else { Commit }, leader);
+                say(1, Event::MarkerAppended { partition, producer, epoch, result, coordinator, first, at });
+            } else if batch != '.' {
+                first = if batch == 'a' { Some(at) } else { first };
+                say(1, Event::TransactionBegan { partition, producer, epoch, first: at });
             }
-            let (from, end, epoch) = (Offset::ZERO, Offset(end), leader);
-            let read =
-                Event::ReadServed { partition, reader: C1, replica: false, epoch, from, end, bound: end };
-            hidden.hear(setup, Instant(9), b(server), &read);
-        });
+            for (nth, role) in [(1, Leader), (2, Follower)] {
+                let appended = Event::Appended {
+                    partition,
+                    role,
+                    base: at,
+                    end: at.next(),
+                    epoch: leader,
+                    crc: 0,
+                    producer: stamp(producer.0, 0, 0),
+                    control,
+                    max_timestamp: Timestamp(0),
+                };
+                say(nth, appended);
+            }
+        }
+        let (from, end, epoch) = (Offset::ZERO, Offset(end), leader);
+        let read = Event::ReadServed { partition, reader: C1, replica: false, epoch, from, end, bound: end };
+        hidden.after(scene(9, server), &read);
         hidden.served.iter().flat_map(|it| it.offsets.start.0..it.offsets.end.0).collect()
     }
 

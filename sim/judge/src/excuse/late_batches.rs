@@ -1,14 +1,16 @@
 //! A batch of an earlier transaction comes late.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ErrorCode,
     time::Instant,
     units::{NodeId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Lookup, transactions::SentTransaction};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_batches",
@@ -22,13 +24,16 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// When each producer sent a batch to a partition again, without an answer to the first one.
 #[derive(Default)]
-pub(crate) struct LateBatches {
+pub(super) struct LateBatches {
     repeated: Lookup<(TopicPartition, NodeId), Vec<Instant>>,
 }
 
-impl LateBatches {
-    /// A producer sends a batch again.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for LateBatches {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::BatchRetried], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         if let Event::BatchRetried {
             partition,
             error: ErrorCode::RequestTimedOut | ErrorCode::NetworkException,
@@ -38,31 +43,35 @@ impl LateBatches {
             self.repeated.entry((*partition, scene.node)).or_default().push(scene.at);
         }
     }
+}
 
+impl LateBatches {
     /// When the producer last sent an unanswered batch to the partition again.
     pub(super) fn last_repeated(&self, partition: TopicPartition, producer: NodeId) -> Option<&Instant> {
         self.repeated.get(&(partition, producer))?.last()
     }
+}
 
+impl Scene<'_> {
     /// Whether a batch of an earlier transaction may have come to a partition. The producer has its epoch since
     /// `since`.
     ///
     /// The leader takes the sequence of such a batch for the lowest one of the next transaction with this epoch, and
     /// refuses higher ones. Kafka: `VerificationStateEntry.lowestSequence`.
-    pub(crate) fn excuses(
+    pub(super) fn has_late_batch(
         &self,
-        scene: Scene<'_>,
         since: Instant,
         transaction: &SentTransaction,
         error: ErrorCode,
     ) -> bool {
+        let state = self.state::<LateBatches>();
         let may_come = |partition| {
-            let mut repeated = self.repeated.get(&(partition, scene.node)).into_iter().flatten();
+            let mut repeated = state.repeated.get(&(partition, self.node)).into_iter().flatten();
             repeated.any(|at| (since..transaction.began).contains(at))
         };
-        scene.grants(
+        self.grants(
             &EXCUSE,
-            error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(may_come),
+            error == ErrorCode::OutOfOrderSequenceNumber && self.partitions_of(transaction).any(may_come),
         )
     }
 }

@@ -1,10 +1,20 @@
 //! A producer gives a transaction up before its coordinator has begun it.
 
-use trial_model::units::NodeId;
+use std::ops::Range;
 
-use super::{Excuse, OnKafka};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::transactions::TransactionState,
+    time::Instant,
+    units::{NodeId, TransactionalId},
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
+    found::Found,
     scene::Scene,
+    setup::JudgeSetup,
+    state::Lookup,
     transactions::{SentTransaction, TransactionOutcome},
 };
 
@@ -18,16 +28,43 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::NotConfirmed("its scenario depends on chance, and did not come about there"),
 };
 
+/// For each transactional id, when its coordinator had no transaction to decide on, before the last one began.
+#[derive(Default)]
+pub(super) struct IdleCoordinators(pub(super) Lookup<TransactionalId, Range<Instant>>);
+
+impl ExcuseState for IdleCoordinators {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::TransactionStateChanged], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Event::TransactionStateChanged {
+            transactional_id,
+            by,
+            coordinator,
+            state: TransactionState::Ongoing,
+            ..
+        } = event
+            && let Some(known) = scene.cluster.transactions.get(transactional_id)
+            && known.state != TransactionState::Ongoing
+            && (known.by != *by || known.coordinator <= *coordinator)
+        {
+            self.0.insert(transactional_id.clone(), known.decided..scene.at);
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether the coordinator of a producer began its last transaction only after the producer had given one up, which
     /// the coordinator had not heard of.
     pub(super) fn has_begun_late(&self, producer: NodeId) -> bool {
         let known = self.transactional_id_of(producer);
-        let Some((from, until)) = known.and_then(|known| known.idle) else { return false };
+        let state = self.state::<IdleCoordinators>();
+        let Some(idle) = known.and_then(|known| state.0.get(&known.id)) else { return false };
         let mut sent = self.history.transactions.all.iter().rev().filter(|it| it.node == producer);
         let is_given_up = |it: &SentTransaction| {
             let gave_up = it.asked.map_or(it.told, |(_, at)| at.min(it.told));
-            it.outcome == TransactionOutcome::Aborted && from < it.told && gave_up < until
+            it.outcome == TransactionOutcome::Aborted && idle.start < it.told && gave_up < idle.end
         };
         self.grants(&EXCUSE, self.setup.old_transactions && sent.any(is_given_up))
     }

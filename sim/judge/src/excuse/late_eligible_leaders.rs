@@ -1,13 +1,14 @@
 //! The ISR of a partition becomes empty after the partition has lost its leader.
 
-use trial_model::{event::Event, units::TopicPartition};
+use std::collections::BTreeSet;
 
-use super::{Excuse, KafkaBug, OnKafka};
-use crate::judge::{
-    findings::Finding,
-    scene::Scene,
-    state::{Cluster, Partition},
+use trial_model::{
+    event::{Event, EventKind},
+    units::TopicPartition,
 };
+
+use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
+use crate::judge::{findings::Finding, found::Found, scene::Scene, setup::JudgeSetup, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_eligible_leaders",
@@ -19,21 +20,29 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("regressions/elr-on-while-the-only-replica-is-dead"),
 };
 
-impl Cluster {
-    /// The partition that an event leaves without an ISR and without a last known leader. Call it before the mirror applies the event.
-    pub(crate) fn loses_last_candidate(&self, event: &Event) -> Option<TopicPartition> {
-        let Event::IsrShrunk { partition, state, .. } = event else { return None };
-        let before = self.partition(*partition)?.truth.as_ref()?;
+/// The partitions whose ISR has become empty without a last known leader.
+#[derive(Default)]
+pub(super) struct WithoutLastLeader(pub(super) BTreeSet<TopicPartition>);
+
+impl ExcuseState for WithoutLastLeader {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::IsrShrunk], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Event::IsrShrunk { partition, state, .. } = event else { return };
+        let before = scene.cluster.partition(*partition).and_then(|it| it.truth.as_ref());
         // Usually the leader is the last to leave the ISR.
-        let was_kept = before.leader.is_none() && !before.isr.is_empty();
-        (was_kept && state.isr.is_empty()).then_some(*partition)
+        if before.is_some_and(|it| it.leader.is_none() && !it.isr.is_empty()) && state.isr.is_empty() {
+            self.0.insert(*partition);
+        }
     }
 }
 
 impl Scene<'_> {
     /// Whether only an unclean election can give the partition a leader, for this reason.
     pub(super) fn has_lost_last_candidate(&self, partition: &Partition) -> bool {
-        self.history.without_last_leader.contains(&partition.id)
+        self.state::<WithoutLastLeader>().0.contains(&partition.id)
             && partition.candidates().next().is_none()
             && !partition.rules.unclean
     }
@@ -44,7 +53,7 @@ impl Scene<'_> {
             finding: Finding::KafkaElectsNoLeader,
             partition: partition.id,
             offset: None,
-            what: partition.without_leader(self.cluster).filter(|_| is_lost)?,
+            what: self.without_leader(partition).filter(|_| is_lost)?,
             why: "its last replica left the ISR when it had no leader, so it has no last known leader. An unclean election ends the wait".into(),
             is_seen: self.setup.elr_changes,
         })
@@ -63,13 +72,8 @@ mod tests {
             let (state, at) = (Box::new(bench.state(leader, 2, &[1])), bench.next_record());
             bench.say(c(1), Event::PartitionChanged { partition: P, state, at, active: true });
             let state = Box::new(bench.state(None, 3, &[]));
-            bench.judge.cluster().loses_last_candidate(&Event::IsrShrunk {
-                partition: P,
-                from: set(&[1]),
-                state,
-                at,
-                active: true,
-            })
+            bench.say(c(1), Event::IsrShrunk { partition: P, from: set(&[1]), state, at, active: true });
+            bench.judge.scene().state::<WithoutLastLeader>().0.first().copied()
         };
         assert_eq!((given_up(None), given_up(Some(1))), (Some(P), None));
     }

@@ -8,15 +8,17 @@
 use std::collections::BTreeSet;
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::transactions::{TransactionResult, TransactionState},
     units::{LeaderEpoch, ProducerEpoch, ProducerId, TopicPartition, TransactionalId},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
     history::{History, SendOutcome},
-    state::{CoordinatedTransactions, Lookup},
+    scene::Scene,
+    setup::JudgeSetup,
+    state::Lookup,
     transactions::{TransactionOutcome, decision},
 };
 
@@ -32,13 +34,52 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// Whether late requests have ended transactions.
 #[derive(Default)]
-pub struct LateEnds {
+pub(super) struct LateEnds {
     /// For each transactional id, the producer epoch in which it was last committed, and last aborted.
     decisions: Lookup<(TransactionalId, TransactionResult), ProducerEpoch>,
     /// For each producer and partition, the last marker with each result: its epoch, and that of its coordinator.
     markers: Lookup<(TopicPartition, ProducerId, TransactionResult), (ProducerEpoch, LeaderEpoch)>,
     /// The transactional ids to which this has happened.
     pub(super) ids: BTreeSet<TransactionalId>,
+}
+
+impl ExcuseState for LateEnds {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { before: &[EventKind::TransactionStateChanged, EventKind::MarkerAppended], ..Hooks::default() }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
+        let known = &scene.cluster.transactions;
+        match event {
+            Event::TransactionStateChanged { transactional_id, state, epoch, .. } => {
+                let Some(result) = decision(*state) else { return };
+                if known.was_open(transactional_id, *epoch)
+                    && self.is_late(scene.history, transactional_id, *epoch, result)
+                {
+                    self.ids.insert(transactional_id.clone());
+                }
+                self.decisions.insert((transactional_id.clone(), result), *epoch);
+            }
+            Event::MarkerAppended { partition, producer, epoch, result, coordinator, first, .. } => {
+                // Leaders refuse a former coordinator with every version.
+                let marker = (*epoch, *coordinator);
+                let before = self.markers.insert((*partition, *producer, *result), marker);
+                let Some(own) = known.of_producer(*producer) else { return };
+                let decided = decision(own.state);
+                let is_another = own.epoch == *epoch
+                    && (decided.is_some() || own.state == TransactionState::Ongoing)
+                    && decided != Some(*result);
+                // A coordinator that stops may have written a decision without reporting it. The next one carries it out.
+                let is_inherited = own.coordinator < *coordinator
+                    && known.was_open(&own.id, *epoch)
+                    && self.is_late(scene.history, &own.id, *epoch, *result);
+                if first.is_some() && before == Some(marker) && is_another || is_inherited {
+                    self.ids.insert(own.id.clone());
+                }
+            }
+            _ => {}
+        }
+    }
 }
 
 impl History {
@@ -64,44 +105,20 @@ impl History {
             .latest_of(id)
             .any(|latest| wanted(latest.outcome).is_some_and(|wanted| wanted != result))
     }
+}
 
+impl LateEnds {
     /// Whether the producer has not asked for this end of its open transaction.
-    fn is_late(&self, id: &TransactionalId, epoch: ProducerEpoch, result: TransactionResult) -> bool {
+    fn is_late(
+        &self,
+        history: &History,
+        id: &TransactionalId,
+        epoch: ProducerEpoch,
+        result: TransactionResult,
+    ) -> bool {
         // Only an end that was asked for before can come late.
-        let is_repeated = self.late_ends.decisions.get(&(id.clone(), result)) == Some(&epoch);
-        is_repeated && self.wants_otherwise(id, result) || self.is_unfinished(id)
-    }
-
-    /// Processes an event of a coordinator or a leader, before the judge applies it.
-    pub(crate) fn look_for_late_ends(&mut self, known: &CoordinatedTransactions, event: &Event) {
-        match event {
-            Event::TransactionStateChanged { transactional_id, state, epoch, .. } => {
-                let Some(result) = decision(*state) else { return };
-                if known.was_open(transactional_id, *epoch) && self.is_late(transactional_id, *epoch, result)
-                {
-                    self.late_ends.ids.insert(transactional_id.clone());
-                }
-                self.late_ends.decisions.insert((transactional_id.clone(), result), *epoch);
-            }
-            Event::MarkerAppended { partition, producer, epoch, result, coordinator, first, .. } => {
-                // Leaders refuse a former coordinator with every version.
-                let marker = (*epoch, *coordinator);
-                let before = self.late_ends.markers.insert((*partition, *producer, *result), marker);
-                let Some(own) = known.of_producer(*producer) else { return };
-                let decided = decision(own.state);
-                let is_another = own.epoch == *epoch
-                    && (decided.is_some() || own.state == TransactionState::Ongoing)
-                    && decided != Some(*result);
-                // A coordinator that stops may have written a decision without reporting it. The next one carries it out.
-                let is_inherited = own.coordinator < *coordinator
-                    && known.was_open(&own.id, *epoch)
-                    && self.is_late(&own.id, *epoch, *result);
-                if first.is_some() && before == Some(marker) && is_another || is_inherited {
-                    self.late_ends.ids.insert(own.id.clone());
-                }
-            }
-            _ => {}
-        }
+        let is_repeated = self.decisions.get(&(id.clone(), result)) == Some(&epoch);
+        is_repeated && history.wants_otherwise(id, result) || history.is_unfinished(id)
     }
 }
 

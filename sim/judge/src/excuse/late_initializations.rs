@@ -1,7 +1,16 @@
 //! A share coordinator takes each initialisation, also one that a later call has passed.
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::shares::SharedLog};
+use trial_model::{
+    event::{Event, EventKind},
+    units::{GroupId, TopicPartition},
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, shares::SharedLog},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_initializations",
@@ -13,11 +22,43 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/late-initialisation-wipes-the-state"),
 };
 
+/// The attempts to initialise the state of each group and partition.
+#[derive(Default)]
+pub(super) struct Initializations(Lookup<(GroupId, TopicPartition), Attempts>);
+
+#[derive(Default)]
+struct Attempts {
+    /// How often a broker has tried it.
+    numbered: u32,
+    /// The same for Kafka's requests. They do not show to which call they belong.
+    unnumbered: u32,
+    /// Whether a group coordinator has begun an initialisation after a leader had loaded the state.
+    is_asked_in_use: bool,
+}
+
+impl ExcuseState for Initializations {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { after: &[EventKind::ShareInitializing], ..Hooks::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        let Event::ShareInitializing { attempt, .. } = *event else { return };
+        let Some(key) = event.group().cloned().zip(event.partition()) else { return };
+        let is_in_use = scene.cluster.shares.log(&key.0, key.1).is_some_and(SharedLog::was_used);
+        let attempts = self.0.entry(key).or_default();
+        attempts.numbered += u32::from(attempt.is_some());
+        attempts.unnumbered += u32::from(attempt.is_none());
+        attempts.is_asked_in_use |= attempt == Some(1) && is_in_use;
+    }
+}
+
 impl Scene<'_> {
     /// Whether a state was replaced by a call that was begun before its first use.
-    pub(crate) fn is_initialized_late(&self, check: &str, log: &SharedLog) -> bool {
-        let attempts = log.initializations.max(log.unnumbered_initializations);
-        let is_late = log.was_replaced() && attempts > 1 && !log.is_asked_in_use;
+    pub(crate) fn is_initialized_late(&self, check: &str, group: &GroupId, log: &SharedLog) -> bool {
+        let state = self.state::<Initializations>();
+        let attempts = state.0.get(&(group.clone(), log.partition));
+        let is_late = log.was_replaced()
+            && attempts.is_some_and(|it| it.numbered.max(it.unnumbered) > 1 && !it.is_asked_in_use);
         self.grants(&EXCUSE, is_late && !self.setup.demands(check))
     }
 }

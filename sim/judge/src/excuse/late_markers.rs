@@ -1,14 +1,16 @@
 //! The marker of an earlier transaction comes late.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ErrorCode,
     time::Instant,
     units::{ProducerEpoch, ProducerId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Lookup, transactions::SentTransaction};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_markers",
@@ -22,40 +24,45 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// The last marker of each producer that has found no records in a partition, and when it came.
 #[derive(Default)]
-pub(crate) struct LateMarkers {
+pub(super) struct LateMarkers {
     markers: Lookup<(TopicPartition, ProducerId), (ProducerEpoch, Instant)>,
 }
 
-impl LateMarkers {
-    /// A leader has written a marker.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for LateMarkers {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::MarkerAppended], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         if let Event::MarkerAppended { partition, producer, epoch, first: None, .. } = event {
             self.markers.insert((*partition, *producer), (*epoch, scene.at));
         }
     }
+}
 
+impl Scene<'_> {
     /// Whether the marker of an earlier transaction came to a partition after the present transaction had begun.
     ///
     /// The leader asks the coordinator about the first batch of a transaction. Suppose the marker of an earlier one was
     /// sent twice, and the second one arrives before the answer. It ends the permission, and the batch is refused.
     /// Kafka: `UnifiedLog.updateProducers`.
-    pub(crate) fn excuses(
+    pub(super) fn has_late_marker(
         &self,
-        scene: Scene<'_>,
         (id, epoch): (ProducerId, ProducerEpoch),
         transaction: &SentTransaction,
         error: ErrorCode,
     ) -> bool {
+        let state = self.state::<LateMarkers>();
         let is_late = |partition| {
-            self.markers.get(&(partition, id)).is_some_and(|(earlier, at)| {
+            state.markers.get(&(partition, id)).is_some_and(|(earlier, at)| {
                 // With the old rules all transactions of a producer have one epoch.
-                let is_earlier = *earlier < epoch || scene.setup.old_transactions && *earlier == epoch;
+                let is_earlier = *earlier < epoch || self.setup.old_transactions && *earlier == epoch;
                 is_earlier && *at >= transaction.began
             })
         };
-        scene.grants(
+        self.grants(
             &EXCUSE,
-            error == ErrorCode::InvalidTxnState && scene.partitions_of(transaction).any(is_late),
+            error == ErrorCode::InvalidTxnState && self.partitions_of(transaction).any(is_late),
         )
     }
 }

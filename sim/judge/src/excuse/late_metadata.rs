@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ApiKey,
-    units::{NodeId, NodeSet},
+    time::Instant,
+    units::{LeaderEpoch, NodeId, NodeSet},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{history::SentRecord, scene::Scene};
-use trial_model::{time::Instant, units::LeaderEpoch};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{history::SentRecord, scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_metadata",
@@ -22,52 +22,50 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::NotConfirmed("it needs ZooKeeper, and Trial runs Kafka with KRaft"),
 };
 
-/// The brokers that have carried out an UpdateMetadata from a connection that their controller had replaced.
+/// What late UpdateMetadata requests have done to brokers.
 #[derive(Default)]
-pub(crate) struct LateMetadata(BTreeMap<NodeId, (Instant, LeaderEpoch)>);
-
-impl LateMetadata {
-    pub(crate) fn hear(&mut self, now: Instant, broker: NodeId, event: &Event) {
-        let Event::ControlRequestHandled { api: ApiKey::UpdateMetadata, is_late, error: None, epoch, .. } =
-            event
-        else {
-            return;
-        };
-        if *is_late {
-            self.0.insert(broker, (now, *epoch));
-        } else if self.0.get(&broker).is_some_and(|(_, late)| late < epoch) {
-            // A new controller sends all partitions.
-            self.0.remove(&broker);
-        }
-    }
+pub(super) struct LateMetadata {
+    /// The brokers that have carried out one from a connection that their controller had replaced.
+    late: BTreeMap<NodeId, (Instant, LeaderEpoch)>,
+    /// For each broker, the live brokers that a late one has taken from its list.
+    ///
+    /// Kafka 3.9: `Partition.isReplicaIsrEligible` asks that list.
+    forgotten: BTreeMap<NodeId, NodeSet>,
 }
 
-/// For each broker, the live brokers that a late UpdateMetadata has taken from its list.
-///
-/// Kafka 3.9: `Partition.isReplicaIsrEligible` asks that list.
-#[derive(Default)]
-pub(crate) struct OldBrokerLists(BTreeMap<NodeId, NodeSet>);
+impl ExcuseState for LateMetadata {
+    fn hears(setup: &JudgeSetup) -> Hooks {
+        if !setup.has_zookeeper() {
+            return Hooks::default();
+        }
+        Hooks {
+            after: &[EventKind::ControlRequestHandled, EventKind::LiveBrokersForgotten],
+            ..Hooks::default()
+        }
+    }
 
-impl OldBrokerLists {
-    /// Processes an event of `broker`.
-    pub(crate) fn hear(&mut self, broker: NodeId, event: &Event) {
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        let broker = scene.node;
         match event {
             Event::LiveBrokersForgotten { brokers } => {
-                let forgotten = self.0.entry(broker).or_default();
+                let forgotten = self.forgotten.entry(broker).or_default();
                 *forgotten = forgotten.iter().chain(brokers.iter()).collect();
             }
             Event::ControlRequestHandled {
-                api: ApiKey::UpdateMetadata, is_late: false, error: None, ..
+                api: ApiKey::UpdateMetadata, is_late, error: None, epoch, ..
             } => {
-                self.0.remove(&broker);
+                if *is_late {
+                    self.late.insert(broker, (scene.at, *epoch));
+                    return;
+                }
+                self.forgotten.remove(&broker);
+                // A new controller sends all partitions.
+                if self.late.get(&broker).is_some_and(|(_, late)| late < epoch) {
+                    self.late.remove(&broker);
+                }
             }
             _ => {}
         }
-    }
-
-    /// Whether this leader keeps this follower out of the ISR.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, leader: NodeId, follower: NodeId) -> bool {
-        scene.grants(&EXCUSE, self.0.get(&leader).is_some_and(|forgotten| forgotten.contains(follower)))
     }
 }
 
@@ -91,12 +89,18 @@ impl Scene<'_> {
         let still_runs = |(broker, (at, _)): (&NodeId, &(Instant, _))| {
             *at >= since && self.cluster.process(*broker).is_some_and(|it| it.since <= *at)
         };
-        self.grants(&EXCUSE, self.history.late_metadata.0.iter().any(still_runs))
+        self.grants(&EXCUSE, self.state::<LateMetadata>().late.iter().any(still_runs))
     }
 
     /// The same at the end of the run. Until then, the judge waits for the clients.
     pub(crate) fn ends_with_late_metadata(&self) -> bool {
         self.is_over() && self.has_late_metadata()
+    }
+
+    /// Whether this leader keeps this follower out of the ISR, because its list of live brokers is old.
+    pub(crate) fn has_old_broker_list(&self, leader: NodeId, follower: NodeId) -> bool {
+        let state = self.state::<LateMetadata>();
+        self.grants(&EXCUSE, state.forgotten.get(&leader).is_some_and(|it| it.contains(follower)))
     }
 }
 

@@ -23,19 +23,21 @@ pub(crate) const UNEXCUSED_LOSS: Excuse = Excuse {
 
 impl Scene<'_> {
     fn excuse_of(&self, partition: &Partition, loss: &CommittedLoss) -> Option<&'static Excuse> {
-        Some(match loss.excused {
+        let is_by_old_minimum = !loss.excused && self.follows_old_minimum(partition, loss);
+        let has_cause = loss.excused || is_by_old_minimum || loss.by_damage || loss.forgotten_by.is_some();
+        Some(match has_cause {
             _ if partition.permits(loss) => &unclean_elections::EXCUSE,
-            true if loss.miscounted_by.is_some() => &old_positions::EXCUSE,
+            _ if self.miscounted_by(partition.id, loss).is_some() => &old_positions::EXCUSE,
             true if partition.removed.elected == Some(loss.by.node) => &removed_replicas::EXCUSE,
-            true if loss.by_old_minimum => &raised_min_insync::EXCUSE,
+            true if is_by_old_minimum => &raised_min_insync::EXCUSE,
             true if loss.by_damage => &damaged_files::EXCUSE,
             true if loss.forgotten_by.is_some() => &forgotten_proposals::EXCUSE,
             true => &lost_replicas::EXCUSE,
             false if !self.setup.excuses(loss.lossy, partition.min_insync()) => {
-                partition.restart_behind(loss)?
+                self.restart_behind(partition, loss)?
             }
             false if loss.lossy.all_in_sync => &lost_replicas::EXCUSE,
-            false => partition.restart_behind(loss).unwrap_or(&lost_replicas::EXCUSE),
+            false => self.restart_behind(partition, loss).unwrap_or(&lost_replicas::EXCUSE),
         })
     }
 

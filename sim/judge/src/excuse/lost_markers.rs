@@ -1,7 +1,14 @@
 //! A partition loses the marker of a transaction.
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Partition};
+use std::collections::BTreeSet;
+
+use trial_model::{
+    event::{Event, EventKind},
+    units::TopicPartition,
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_markers",
@@ -13,11 +20,45 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/unclean-election-loses-a-marker"),
 };
 
+/// The partitions of which a replica was away while compaction removed the marker of a transaction.
+#[derive(Default)]
+pub(super) struct CompactedMarkers(BTreeSet<TopicPartition>);
+
+impl ExcuseState for CompactedMarkers {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::Appended], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Event::Appended { partition: id, base, end, .. } = *event else { return };
+        if scene.cluster.transactions.all.is_empty() {
+            return;
+        }
+        let Some(partition) = scene.cluster.partition(id).filter(|it| base <= it.committed_log.cleaned)
+        else {
+            return;
+        };
+        let Some(replica) = partition.replica(scene.node) else { return };
+        // A marker stays for `delete.retention.ms`, so that followers can copy it. Later, its batch may still be there, but
+        // empty.
+        let mut markers = partition.transactions.ends_within(replica.end, end);
+        if markers.any(|marked| scene.at.since(marked) >= partition.rules.delete_retention) {
+            self.0.insert(id);
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether a partition may have lost markers, or other records of transactions.
     pub fn may_lack_markers(&self, partition: &Partition) -> bool {
-        self.grants(&EXCUSE, partition.lacks_marker || self.may_lack_records(partition))
-            || self.grants(&super::missing_snapshots::EXCUSE, partition.may_forget_transactions)
+        self.grants(&EXCUSE, self.lacks_marker(partition) || self.may_lack_records(partition))
+            || self.grants(&super::missing_snapshots::EXCUSE, self.may_forget_transactions(partition))
+    }
+
+    /// Whether a replica was away while compaction removed the marker of a transaction. There the transaction is still
+    /// open, or its records belong to the next transaction of the producer.
+    pub(crate) fn lacks_marker(&self, partition: &Partition) -> bool {
+        self.state::<CompactedMarkers>().0.contains(&partition.id)
     }
 }
 

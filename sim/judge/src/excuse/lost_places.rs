@@ -29,10 +29,9 @@ impl Scene<'_> {
                 && last.filter(|sent| sent.transaction.is_some()).is_some_and(|sent| {
                     let id = self.history.partitions[sent.place as usize].id;
                     self.cluster.has_namesake(id.topic)
-                        || self
-                            .cluster
-                            .partition(id)
-                            .is_some_and(|it| it.has_had_forgetful_leader() || self.has_loss(it, |_| true))
+                        || self.cluster.partition(id).is_some_and(|it| {
+                            self.has_had_forgetful_leader(it) || self.has_loss(it, |_| true)
+                        })
                 }),
         )
     }

@@ -32,19 +32,6 @@ impl JudgeSetup {
     }
 }
 
-impl Partition {
-    /// Whether so many replicas have died uncleanly that KIP-966 does not protect the records any more.
-    ///
-    /// Two things must hold. First, every replica in the ISR and the ELR has died uncleanly and registered again, which
-    /// removes it from both. Second, at least `min.insync.replicas` replicas have died in this way and have not been in
-    /// sync since.
-    pub fn is_exhausted(&self) -> bool {
-        let dead = self.replicas.iter().filter(|replica| replica.unclean && replica.returned);
-        self.candidates().all(|node| dead.clone().any(|replica| replica.node == node))
-            && dead.count() >= self.min_insync()
-    }
-}
-
 impl Scene<'_> {
     /// Whether a partition has lost more replicas than its configuration protects from.
     ///

@@ -1,9 +1,17 @@
 //! The log of a share coordinator loses committed records.
 
-use trial_model::protocol::share::SHARE_STATE_TOPIC;
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::share::SHARE_STATE_TOPIC,
+    units::{GroupId, TopicPartition},
+};
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::shares::SharedLog};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, shares::SharedLog},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_share_state",
@@ -15,11 +23,29 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/power-loss-takes-acknowledgements"),
 };
 
+/// The partition of `__share_group_state` that has the state of each group and partition.
+#[derive(Default)]
+pub(super) struct ShareStateLogs(pub(super) Lookup<(GroupId, TopicPartition), TopicPartition>);
+
+impl ExcuseState for ShareStateLogs {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { after: &[EventKind::ShareSnapshotKept], ..Hooks::default() }
+    }
+
+    fn after(&mut self, _: Scene<'_>, event: &Event) {
+        let Some(key) = event.group().cloned().zip(event.partition()) else { return };
+        if let Event::ShareSnapshotKept { log, .. } = *event {
+            self.0.insert(key, log);
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether the state of a share group in a partition may be gone. If no event has told which partition of
     /// `__share_group_state` has it, any of them counts.
-    pub(crate) fn has_lost_share_state(&self, check: &str, log: Option<&SharedLog>) -> bool {
-        let kept_in = log.and_then(|it| it.kept_in);
+    pub(crate) fn has_lost_share_state(&self, check: &str, group: &GroupId, log: Option<&SharedLog>) -> bool {
+        let kept_in =
+            log.and_then(|it| self.state::<ShareStateLogs>().0.get(&(group.clone(), it.partition)).copied());
         let mut logs = self.cluster.partitions.iter().filter(|it| {
             self.cluster.topic_name(it.id.topic) == Some(SHARE_STATE_TOPIC)
                 && kept_in.is_none_or(|own| own == it.id)

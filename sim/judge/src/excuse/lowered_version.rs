@@ -1,9 +1,15 @@
 //! An operator lowers `transaction.version` while a producer commits.
 
-use trial_model::{event::Event, time::Instant, units::NodeId};
+use trial_model::{
+    event::{Event, EventKind},
+    time::Instant,
+    units::NodeId,
+};
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Lookup, transactions::SentTransaction};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lowered_version",
@@ -17,24 +23,30 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// When each producer last went back to the rules before `transaction.version` 2.
 #[derive(Default)]
-pub(crate) struct LoweredVersion {
+pub(super) struct LoweredVersion {
     at: Lookup<NodeId, Instant>,
 }
 
-impl LoweredVersion {
-    /// A producer follows other rules.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for LoweredVersion {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::TransactionRulesChanged], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         if let Event::TransactionRulesChanged { version, .. } = event
             && !version.bumps_epoch()
         {
             self.at.insert(scene.node, scene.at);
         }
     }
+}
 
+impl Scene<'_> {
     /// Whether the transaction may fail. Records that wait are sent by the old rules, but their partitions were not
     /// announced. So they are refused, and the coordinator has no transaction to abort.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction) -> bool {
-        scene.grants(&EXCUSE, self.at.get(&transaction.node).is_some_and(|at| *at >= transaction.began))
+    pub(crate) fn has_lowered_version(&self, transaction: &SentTransaction) -> bool {
+        let state = self.state::<LoweredVersion>();
+        self.grants(&EXCUSE, state.at.get(&transaction.node).is_some_and(|at| *at >= transaction.began))
     }
 }
 

@@ -1,13 +1,22 @@
 //! A digit of a log's `leader-epoch-checkpoint` is damaged, or the file is missing. It has no checksum.
 
 use trial_model::{
+    disk::{Dir, FileKind},
+    event::{Event, EventKind},
     protocol::ErrorCode,
-    units::{NodeId, Offset},
+    units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
-use crate::judge::state::Partition;
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::{
+    judge::{
+        scene::Scene,
+        setup::JudgeSetup,
+        state::{Lookup, Partition},
+    },
+    scenario::damage::Damage,
+    trace::world_event::WorldEvent,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "misread_epochs",
@@ -19,47 +28,83 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::NotConfirmed("only the truncations and the missing file were seen there"),
 };
 
-/// A replica whose `leader-epoch-checkpoint` has a changed or missing byte.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct DamagedEpochs {
-    pub(crate) node: NodeId,
-    /// The epochs that begin behind this offset were noted later, and are right.
-    pub(crate) up_to: Offset,
+/// What faults have done to the `leader-epoch-checkpoint` files of each partition.
+#[derive(Default)]
+pub(super) struct MisreadEpochs {
+    /// The replicas in whose file a byte was changed.
+    damaged: Lookup<TopicPartition, Vec<DamagedEpochs>>,
+    /// The replicas that have lost the file, each with its log end then.
+    pub(super) lost: Lookup<(TopicPartition, NodeId), Offset>,
+    /// The last truncation of each replica that may follow from a changed byte.
+    truncations: Lookup<(TopicPartition, NodeId), Truncation>,
 }
 
-impl Partition {
-    /// Whether the replica on `node`, or the leader that it asks, may wrongly believe that a leader epoch ends at `offset`.
-    fn may_misread_epochs(&self, node: NodeId, offset: Offset) -> bool {
-        let leader = self.leaderships.last().map(|it| it.node);
-        self.damaged_epochs
-            .iter()
-            .any(|it| offset <= it.up_to && (it.node == node || Some(it.node) == leader))
+/// A replica whose `leader-epoch-checkpoint` has a changed or missing byte.
+struct DamagedEpochs {
+    node: NodeId,
+    /// The epochs that begin behind this offset were noted later, and are right.
+    up_to: Offset,
+}
+
+struct Truncation {
+    to: Offset,
+    /// How often in a row the replica has truncated to that offset.
+    times: u32,
+}
+
+impl ExcuseState for MisreadEpochs {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { after: &[EventKind::Truncated], ..Hooks::default() }
     }
 
-    /// The replica on `node` truncates its log, and forgets the epochs from there on.
-    pub(crate) fn count_truncation(&mut self, node: NodeId, to: Offset) {
-        if self.may_misread_epochs(node, to) {
-            let before = self.truncations.extract_if(.., |it| it.0 == node).last();
-            self.truncations.push((node, to, before.filter(|it| it.1 == to).map_or(1, |it| it.2 + 1)));
+    /// A replica that truncates its log forgets the epochs from there on.
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        let Event::Truncated { partition: id, to, .. } = *event else { return };
+        if scene.cluster.partition(id).is_some_and(|it| self.may_misread(it, scene.node, to)) {
+            let before = self.truncations.get(&(id, scene.node)).filter(|it| it.to == to);
+            let times = before.map_or(1, |it| it.times + 1);
+            self.truncations.insert((id, scene.node), Truncation { to, times });
         }
-        for damaged in self.damaged_epochs.iter_mut().filter(|it| it.node == node) {
+        for damaged in self.damaged.get_mut(&id).into_iter().flatten().filter(|it| it.node == scene.node) {
             damaged.up_to = damaged.up_to.min(to);
         }
+    }
+
+    fn after_world(&mut self, scene: Scene<'_>, event: &WorldEvent) {
+        let WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } = event else { return };
+        let (Dir::Log(id), FileKind::LeaderEpochs) = (file.dir, file.kind) else { return };
+        let Some(replica) = scene.cluster.partition(id).and_then(|it| it.replica(*node)) else { return };
+        match done.damage {
+            Damage::ByteFlipped | Damage::ByteMissing => {
+                self.damaged.entry(id).or_default().push(DamagedEpochs { node: *node, up_to: replica.end });
+            }
+            Damage::FileMissing => _ = self.lost.insert((id, *node), replica.end),
+            _ => {}
+        }
+    }
+}
+
+impl MisreadEpochs {
+    /// Whether the replica on `node`, or the leader that it asks, may wrongly believe that a leader epoch ends at `offset`.
+    fn may_misread(&self, partition: &Partition, node: NodeId, offset: Offset) -> bool {
+        let leader = partition.leaderships.last().map(|it| it.node);
+        let mut damaged = self.damaged.get(&partition.id).into_iter().flatten();
+        damaged.any(|it| offset <= it.up_to && (it.node == node || Some(it.node) == leader))
     }
 }
 
 impl Scene<'_> {
     /// Whether the follower on `node` keeps truncating at a wrong end of an epoch, because no fetch reaches the next epoch.
     pub(super) fn keeps_truncating(&self, partition: &Partition, node: NodeId) -> bool {
-        let repeats = partition.truncations.iter().any(|&(replica, to, times)| {
-            replica == node && times > 2 && partition.may_misread_epochs(node, to)
-        });
+        let state = self.state::<MisreadEpochs>();
+        let last = state.truncations.get(&(partition.id, node));
+        let repeats = last.is_some_and(|it| it.times > 2 && state.may_misread(partition, node, it.to));
         self.grants(&EXCUSE, repeats)
     }
 
     /// Whether the replica on `node` may truncate committed records from `to` on for this reason.
     pub(crate) fn excuses_misread_cut(&self, partition: &Partition, node: NodeId, to: Offset) -> bool {
-        self.grants(&EXCUSE, partition.may_misread_epochs(node, to))
+        self.grants(&EXCUSE, self.state::<MisreadEpochs>().may_misread(partition, node, to))
     }
 
     /// Whether the follower on `node` may name an epoch that its leader does not know, given that its fetch was refused with
@@ -70,8 +115,14 @@ impl Scene<'_> {
         node: NodeId,
         error: ErrorCode,
     ) -> bool {
-        let is_damaged = partition.damaged_epochs.iter().any(|it| it.node == node);
+        let state = self.state::<MisreadEpochs>();
+        let is_damaged = state.damaged.get(&partition.id).into_iter().flatten().any(|it| it.node == node);
         self.grants(&EXCUSE, error == ErrorCode::OffsetOutOfRange && is_damaged)
+    }
+
+    /// Whether a byte was changed in the `leader-epoch-checkpoint` of any replica.
+    pub(crate) fn has_damaged_epochs(&self, partition: &Partition) -> bool {
+        self.state::<MisreadEpochs>().damaged.contains_key(&partition.id)
     }
 }
 
@@ -128,7 +179,7 @@ mod tests {
             }
             let scene = bench.judge.scene();
             let log = scene.cluster.partition(P).unwrap();
-            assert!(log.has_needed_lost_epochs());
+            assert!(scene.has_needed_lost_epochs());
             assert_eq!(scene.may_differ_at(log, Offset::ZERO), may_differ, "{adopts}, {truncates}");
         }
     }

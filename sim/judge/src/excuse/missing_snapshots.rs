@@ -1,6 +1,25 @@
 //! A log is left without a producer snapshot after a clean shutdown.
 
-use super::{Excuse, OnKafka};
+use std::collections::BTreeMap;
+
+use trial_model::{
+    disk::{Dir, FileKind},
+    event::{Event, EventKind},
+    time::Instant,
+    units::{NodeId, Offset, TopicPartition},
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::{
+    judge::{
+        found::Found,
+        scene::Scene,
+        setup::JudgeSetup,
+        state::{Lookup, Partition},
+    },
+    scenario::damage::Damage,
+    trace::world_event::WorldEvent,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "missing_snapshots",
@@ -11,6 +30,49 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "",
     on_kafka: OnKafka::Seen("excuses/snapshot-is-removed-in-a-transaction"),
 };
+
+/// The producer snapshots that faults have removed.
+#[derive(Default)]
+pub(super) struct MissingSnapshots {
+    /// The offsets of those that were removed since the broker last opened the log.
+    removed: Lookup<(TopicPartition, NodeId), Vec<Offset>>,
+    /// When each replica first opened its log without a snapshot, after a clean shutdown.
+    pub(super) forgetful: Lookup<TopicPartition, BTreeMap<NodeId, Instant>>,
+}
+
+impl ExcuseState for MissingSnapshots {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::Recovered], ..Hooks::default() }
+    }
+
+    /// After a clean shutdown, a broker reads no segment if it finds no producer snapshot.
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Event::Recovered { partition, end, clean, .. } = *event else { return };
+        let Some(removed) = self.removed.remove(&(partition, scene.node)) else { return };
+        // A clean shutdown leaves a snapshot at the log end. Only damage makes the log end before that one.
+        let mut damaged = scene.cluster.partition(partition).into_iter().flat_map(|it| &it.damaged);
+        let is_cut = damaged.any(|it| it.node == scene.node && it.to > end);
+        if clean && (is_cut || removed.iter().any(|offset| *offset >= end)) {
+            self.forgetful.entry(partition).or_default().entry(scene.node).or_insert(scene.at);
+        }
+    }
+
+    fn after_world(&mut self, _: Scene<'_>, event: &WorldEvent) {
+        if let WorldEvent::DiskDamaged { node, hit: Some((file, _)), done: Some(done) } = event
+            && let (Dir::Log(partition), FileKind::ProducerSnapshot(offset)) = (file.dir, file.kind)
+            && done.damage == Damage::FileMissing
+        {
+            self.removed.entry((partition, *node)).or_default().push(offset);
+        }
+    }
+}
+
+impl Scene<'_> {
+    /// Whether a replica may take its log for one without producers and transactions.
+    pub(crate) fn may_forget_transactions(&self, partition: &Partition) -> bool {
+        self.state::<MissingSnapshots>().forgetful.contains_key(&partition.id)
+    }
+}
 
 #[cfg(test)]
 mod tests {

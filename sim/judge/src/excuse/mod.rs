@@ -4,8 +4,9 @@
 //! is then excused: the run passes, and its report tells both. Most excuses do not count if the scenario expects the check
 //! to fail.
 //!
-//! `questions`, `loss_causes`, `rewrites` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse, and `kafka_bugs` the harm
-//! that reports describe. "Adding an excuse" in `docs/internals/extending.md` has all steps; `wall_clocks.rs` is a small example.
+//! `questions`, `loss_causes`, `rewrites` and `stranded` have what the checks ask, `hearing` how the judge learns the excuse,
+//! `states` how an excuse hears events, and `kafka_bugs` the harm that reports describe. "Adding an excuse" in
+//! `docs/internals/extending.md` has all steps; `lowered_version.rs` is a small example.
 
 mod added_partitions;
 mod cancelled_moves;
@@ -82,6 +83,7 @@ mod rewrites;
 mod same_names;
 mod shared_epochs;
 mod skipped_markers;
+mod states;
 mod static_leaders;
 mod stranded;
 mod trusted_restarts;
@@ -97,42 +99,22 @@ mod throttled_clients;
 mod throttled_replicas;
 mod wall_clocks;
 
-pub(super) use self::{
-    loss_causes::UNEXCUSED_LOSS, removed_replicas::keeps_removed_replica,
-    throttled_replicas::EXCUSE as THROTTLED_REPLICAS,
-};
+use std::{cell::RefCell, fmt};
 
+pub use self::hearing::Hearing;
+use self::states::{ExcuseState, Hooks, Listed};
 pub(crate) use self::{
-    early_commits::{EXCUSE as EARLY_COMMITS, EarlyCommits, MetadataScope},
-    forgotten_owners::ForgottenOwners,
-    forgotten_proposals::ForgottenFollower,
-    former_log_starts::FormerLogStarts,
-    hidden_aborts::{EXCUSE as HIDDEN_ABORTS, HiddenAborts},
+    early_commits::{EXCUSE as EARLY_COMMITS, MetadataScope},
+    hidden_aborts::EXCUSE as HIDDEN_ABORTS,
     kafka_bugs::KafkaBug,
-    late_metadata::{LateMetadata, OldBrokerLists},
-    misread_epochs::DamagedEpochs,
     new_disks::of_new_disks,
-    new_numbers::Renumberings,
-    old_changelog_ends::OldChangelogEnds,
-    out_of_order::ProducerReloads,
-    refusals::{Identity, Refusals},
-    removed_replicas::RemovedReplicas,
-    repeated_releases::RepeatedReleases,
-    replaced_transaction_coordinators::TransactionCoordinators,
-    rewrites::UnheededRestarts,
+    refusals::Identity,
     same_names::MovesByName,
-    skipped_markers::SkippedMarkers,
-    uncommitted_decisions::UncommittedDecisions,
-    unreadable_checkpoints::DamagedCheckpoints,
+    states::ExcuseStates,
     unregistered_leaders::EPOCHS_GO_BACK,
 };
-
-pub use self::{
-    hearing::Hearing, late_ends::LateEnds, shared_epochs::SharedEpochs, throttled_clients::ThrottledClients,
-};
-use std::fmt;
-
-use super::found::Violation;
+pub(super) use self::{loss_causes::UNEXCUSED_LOSS, throttled_replicas::EXCUSE as THROTTLED_REPLICAS};
+use super::{found::Violation, setup::JudgeSetup};
 
 /// Something that Kafka does not promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -192,10 +174,30 @@ pub struct Excused {
     pub times: u64,
 }
 
+/// A row is the module of an excuse, and the type of its [`ExcuseState`] if it has one. The rows after `shared` have state that
+/// several excuses need, and no excuse of their own.
 macro_rules! excuses {
-    ($($module:ident)*) => {
+    ($($module:ident $(($state:ident))?)*; shared $($shared:ident($shared_state:ident))*) => {
         /// Every excuse, in the order in which `docs/reference/excuses.md` lists them.
         pub const EXCUSES: &[Excuse] = &[$($module::EXCUSE,)*];
+
+        excuses!(@states $($($module($state))?)* $($shared($shared_state))*);
+    };
+    (@states $($module:ident($state:ident))*) => {
+        #[derive(Default)]
+        struct StateCells {
+            $($module: RefCell<$module::$state>,)*
+        }
+
+        $(impl Listed for $module::$state {
+            fn cell(cells: &StateCells) -> &RefCell<Self> {
+                &cells.$module
+            }
+        })*
+
+        fn add_states(states: &mut ExcuseStates, setup: &JudgeSetup) {
+            $(states.add::<$module::$state>(setup);)*
+        }
     };
 }
 
@@ -204,81 +206,86 @@ excuses! {
     untruncated_followers
     lost_replicas
     unregistered_leaders
-    trusted_restarts
-    late_metadata
+    trusted_restarts(TrustedRestarts)
+    late_metadata(LateMetadata)
     forgotten_proposals
-    raised_min_insync
-    old_positions
-    late_eligible_leaders
-    damaged_files
-    misread_epochs
-    unreadable_checkpoints
+    raised_min_insync(OldMinimums)
+    old_positions(OldPositions)
+    late_eligible_leaders(WithoutLastLeader)
+    damaged_files(CoordinatorLoads)
+    misread_epochs(MisreadEpochs)
+    unreadable_checkpoints(DamagedCheckpoints)
     new_disks
-    early_commits
+    early_commits(EarlyCommits)
     failed_followers
     close_elections
     returning_copies
     fetched_records
     former_leaders
     forgotten_deletions
-    former_log_starts
-    forgotten_producers
+    former_log_starts(FormerLogStarts)
+    forgotten_producers(ForgottenProducers)
     expired_producers
-    missing_snapshots
-    forgotten_batches
-    new_numbers
-    overtaken_batches
-    deleted_topics
+    missing_snapshots(MissingSnapshots)
+    forgotten_batches(ForgottenBatches)
+    new_numbers(Renumberings)
+    overtaken_batches(RefusedBatches)
+    deleted_topics(CommitsInVain)
     same_names
     orphaned_batches
-    renumbered_batches
+    renumbered_batches(RaisedEpochs)
     former_epochs
     former_registrations
-    replaced_moves
-    cancelled_moves
-    removed_replicas
-    replaced_coordinators
+    replaced_moves(ReplacedMoves)
+    cancelled_moves(DroppedCopies)
+    removed_replicas(Removals)
+    replaced_coordinators(OldOffsets)
     lost_group_state
     lost_group_epochs
     wall_clocks
     static_leaders
-    half_rebalances
+    half_rebalances(HalfRebalances)
     forgotten_rebalances
-    forgotten_owners
-    repeated_releases
+    forgotten_owners(ForgottenOwners)
+    repeated_releases(RepeatedReleases)
     pending_offsets
-    old_changelog_ends
+    old_changelog_ends(OldChangelogEnds)
     unrestored_stores
-    lost_share_state
-    repeated_initializations
+    lost_share_state(ShareStateLogs)
+    repeated_initializations(FruitlessCalls)
     added_partitions
-    unwritten_starts
+    unwritten_starts(WrittenStarts)
     late_share_writes
-    late_initializations
+    late_initializations(Initializations)
     lost_transaction_state
     repeated_epochs
-    uncommitted_decisions
-    hidden_aborts
-    lost_markers
-    skipped_markers
-    replaced_transaction_coordinators
+    uncommitted_decisions(UncommittedDecisions)
+    hidden_aborts(HiddenAborts)
+    lost_markers(CompactedMarkers)
+    skipped_markers(SkippedMarkers)
+    replaced_transaction_coordinators(TransactionCoordinators)
     repeated_requests
-    late_beginnings
+    late_beginnings(IdleCoordinators)
     former_processes
     late_identities
-    late_markers
-    late_batches
-    forgotten_verifications
-    queued_verifications
-    late_ends
+    late_markers(LateMarkers)
+    late_batches(LateBatches)
+    forgotten_verifications(ForgottenVerifications)
+    queued_verifications(QueuedVerifications)
+    late_ends(LateEnds)
     lost_places
     old_timeouts
-    expired_ids
-    lowered_version
-    shared_epochs
-    unwritten_states
-    throttled_clients
-    throttled_replicas
-    refused_clients
-    expired_tokens
+    expired_ids(ExpiredIds)
+    lowered_version(LoweredVersion)
+    shared_epochs(SharedEpochs)
+    unwritten_states(UnwrittenStates)
+    throttled_clients(ThrottledClients)
+    throttled_replicas(SlowMoves)
+    refused_clients(BlindClients)
+    expired_tokens(ExpiredTokens);
+
+    shared
+    rewrites(Rewrites)
+    out_of_order(ProducerReloads)
+    refusals(Identities)
 }

@@ -10,16 +10,9 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Excuse, KafkaBug, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
 use crate::{
-    judge::{
-        evidence::Cited,
-        findings::Finding,
-        history::{History, SentRecord},
-        scene::Scene,
-        setup::JudgeSetup,
-        state::Cluster,
-    },
+    judge::{evidence::Cited, findings::Finding, history::SentRecord, scene::Scene, setup::JudgeSetup},
     words::grouped,
 };
 
@@ -51,26 +44,23 @@ struct Renumbering {
 
 /// All restarts of sequence numbers that have changed the numbers of records.
 #[derive(Default)]
-pub(crate) struct Renumberings(Vec<Renumbering>);
+pub(super) struct Renumberings(Vec<Renumbering>);
 
-impl History {
+impl ExcuseState for Renumberings {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { before: &[EventKind::RecordsRenumbered, EventKind::Appended], ..Hooks::default() }
+    }
+
     /// Notes which records get new numbers, and where the new numbers begin in the log.
-    pub(crate) fn look_for_new_numbers(
-        &mut self,
-        cluster: &Cluster,
-        setup: &JudgeSetup,
-        at: Instant,
-        node: NodeId,
-        event: &Event,
-    ) {
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
+        let Scene { at, node, cluster, history, .. } = scene;
         match event {
             Event::RecordsRenumbered { partition, tags, stamp, error } => {
-                let records = || tags.iter().filter_map(|tag| self.record_of(node, *tag));
+                let records = || tags.iter().filter_map(|tag| history.record_of(node, *tag));
                 let since = records().map(|sent| sent.at).min().unwrap_or(at);
                 let leader = cluster.partition(*partition).and_then(|it| it.truth.as_ref()?.leader);
                 let is_rejected =
                     matches!(error, ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId);
-                let scene = Scene::new(at, node, cluster, self, setup);
                 let has_reason =
                     !is_rejected || records().next().is_some_and(|it| scene.may_be_out_of_order(it));
                 let renumbering = Renumbering {
@@ -83,10 +73,10 @@ impl History {
                     first: (*stamp, None),
                     restarted: leader.filter(|it| cluster.process(*it).is_some_and(|it| it.since > since)),
                 };
-                self.renumberings.0.push(renumbering);
+                self.0.push(renumbering);
             }
             Event::Appended { partition, base, producer: Some(stamp), .. } if stamp.base_sequence.0 == 0 => {
-                let all = self.renumberings.0.iter_mut();
+                let all = self.0.iter_mut();
                 for it in all.filter(|it| (it.partition, it.first.0) == (*partition, *stamp)) {
                     it.first.1 = it.first.1.max(Some(*base));
                 }
@@ -109,7 +99,8 @@ impl Renumbering {
 impl Scene<'_> {
     /// The event in which a record last got a new sequence number, if it ever did.
     pub(crate) fn renumbering_of(&self, sent: &SentRecord) -> Option<Cited> {
-        let mut all = self.history.renumberings.0.iter().rev();
+        let state = self.state::<Renumberings>();
+        let mut all = state.0.iter().rev();
         let it = all.find(|it| it.producer == sent.node && it.records.contains(&sent.nth))?;
         Some(Cited::last(&[EventKind::RecordsRenumbered]).by(it.producer).of(it.partition).until(it.at))
     }
@@ -121,13 +112,13 @@ impl Scene<'_> {
         self.grants(
             &EXCUSE,
             !self.setup.demands(check)
-                && self.history.renumberings.0.iter().any(|it| it.parts(partition, sent, earlier)),
+                && self.state::<Renumberings>().0.iter().any(|it| it.parts(partition, sent, earlier)),
         )
     }
 
     /// The records that consumers have found twice or out of order because of new numbers, for each producer and partition.
     pub(super) fn renumbered_records(&self) -> Vec<KafkaBug> {
-        let all = &self.history.renumberings.0;
+        let all = &self.state::<Renumberings>().0;
         let places: BTreeSet<_> = all.iter().map(|it| (it.producer, it.partition)).collect();
         places
             .into_iter()
@@ -139,6 +130,7 @@ impl Scene<'_> {
         // After a loss, a record may have been read at two offsets of which only one is left.
         self.cluster.partition(partition).filter(|it| !it.has_lost_records())?;
         let reads = self.history.reads(self.history.place_of(partition)?);
+        let all = &self.state::<Renumberings>().0;
         let (mut first_copies, mut newest) = (BTreeMap::new(), None::<(u32, Offset)>);
         let (mut twice, mut late, mut first) = (BTreeSet::new(), 0, None);
         for (offset, sent) in reads.filter(|(_, sent)| sent.node == producer) {
@@ -146,7 +138,6 @@ impl Scene<'_> {
             let later = newest.filter(|(nth, _)| *nth > sent.nth).map(|(_, at)| at);
             newest = newest.filter(|(nth, _)| *nth >= sent.nth).or(Some((sent.nth, offset)));
             let Some(earlier) = copy.or(later) else { continue };
-            let all = &self.history.renumberings.0;
             let Some(cause) = all.iter().find(|it| it.parts(partition, sent, earlier)) else { continue };
             first.get_or_insert((cause, offset));
             match copy {

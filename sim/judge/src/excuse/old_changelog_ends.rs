@@ -8,8 +8,8 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "old_changelog_ends",
@@ -26,18 +26,18 @@ const UNDER_WAY: Duration = Duration::from_secs(3);
 
 /// The stores that were restored only up to an end that a former leader has told.
 #[derive(Default)]
-pub(crate) struct OldChangelogEnds {
+pub(super) struct OldChangelogEnds {
     partitions: Vec<TopicPartition>,
     /// The ends of the former leaders that have just stepped down, and when they did.
     recent: Vec<(TopicPartition, Offset, Instant)>,
 }
 
-impl OldChangelogEnds {
-    /// What [`OldChangelogEnds::hear`] needs.
-    pub(crate) const EVENTS: &[EventKind] = &[EventKind::FollowerStarted, EventKind::StoreRestoring];
+impl ExcuseState for OldChangelogEnds {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { before: &[EventKind::FollowerStarted, EventKind::StoreRestoring], ..Hooks::default() }
+    }
 
-    /// Processes an event, before the judge applies it.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
         self.recent.retain(|(.., at)| scene.at.since(*at) <= UNDER_WAY);
         match *event {
             Event::FollowerStarted { partition, .. } => {
@@ -52,11 +52,6 @@ impl OldChangelogEnds {
             _ => {}
         }
     }
-
-    /// Whether the store of a partition may count too little.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, partition: TopicPartition) -> bool {
-        scene.grants(&EXCUSE, self.partitions.contains(&partition))
-    }
 }
 
 /// The end that a broker tells, if it still leads although its successor has committed more.
@@ -66,6 +61,14 @@ fn old_end(scene: Scene<'_>, changelog: TopicPartition, broker: NodeId) -> Optio
     let leads = replica.role == Some(ReplicaRole::Leader) && scene.cluster.alive(broker);
     let end = replica.high_watermark.unwrap_or_default();
     (leads && replica.epoch < known.newest_epoch()? && end < known.high_watermark).then_some(end)
+}
+
+impl Scene<'_> {
+    /// Whether the store of a partition may count too little.
+    pub(crate) fn has_old_changelog_end(&self, partition: TopicPartition) -> bool {
+        let state = self.state::<OldChangelogEnds>();
+        self.grants(&EXCUSE, state.partitions.contains(&partition))
+    }
 }
 
 #[cfg(test)]

@@ -1,13 +1,19 @@
 //! A leader misses the epoch of another leader, and counts the positions that its followers had before.
 
+use std::collections::BTreeSet;
+
 use trial_model::{
-    event::ReplicaRole,
-    units::{LeaderEpoch, NodeId},
+    event::{Event, EventKind, ReplicaRole},
+    units::{LeaderEpoch, NodeId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
-use crate::judge::state::{HighWatermarkAdvance, Partition};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{CommittedLoss, HighWatermarkAdvance, Leadership, Lookup, Partition},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "old_positions",
@@ -19,29 +25,108 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::NotConfirmed("its scenario depends on chance, and did not come about there"),
 };
 
+/// The leaders that have missed another one, and what has followed.
+#[derive(Default)]
+pub(super) struct OldPositions {
+    /// The last such leader of each partition.
+    missed: Lookup<TopicPartition, MissedLeader>,
+    /// The partitions whose newest records were committed by positions of followers from an earlier epoch.
+    miscounted: BTreeSet<TopicPartition>,
+    /// The leaders that have begun while that was so.
+    successors: Vec<Successor>,
+}
+
+struct Successor {
+    partition: TopicPartition,
+    by: Leadership,
+    /// The leader that had missed another one.
+    former: NodeId,
+}
+
+/// A leadership whose broker did not know that another one had led.
+struct MissedLeader {
+    by: Leadership,
+    /// The epoch in which it had led before.
+    before: LeaderEpoch,
+    /// The last advance of the true high watermark.
+    moved: Option<HighWatermarkAdvance>,
+}
+
+impl ExcuseState for OldPositions {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[EventKind::LeaderStarted],
+            after: &[EventKind::HighWatermarkAdvanced, EventKind::LeaderStarted],
+            ..Hooks::default()
+        }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Event::LeaderStarted { partition: id, epoch, log_end, .. } = *event else { return };
+        let Some(partition) = scene.cluster.partition(id) else { return };
+        let by = Leadership { at: scene.at, node: scene.node, epoch, log_end };
+        if let Some(before) = partition.epoch_before_missed_leader(by.node, epoch) {
+            self.missed.insert(id, MissedLeader { by, before, moved: partition.moved.clone() });
+        }
+        if let Some(missed) = self.missed.get(&id)
+            && self.miscounted.contains(&id)
+            && partition.begins_in_time(by)
+        {
+            self.successors.push(Successor { partition: id, by, former: missed.by.node });
+        }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        let (Event::HighWatermarkAdvanced { partition: id, .. } | Event::LeaderStarted { partition: id, .. }) =
+            *event
+        else {
+            return;
+        };
+        let Some(missed) = self.missed.get_mut(&id) else { return };
+        let Some(partition) = scene.cluster.partition(id) else { return };
+        let Some(moved) = partition.moved.as_ref().filter(|it| missed.moved.as_ref() != Some(*it)) else {
+            return;
+        };
+        missed.moved = Some(moved.clone());
+        if missed.counts_old_positions(partition, moved) {
+            self.miscounted.insert(id);
+        } else {
+            self.miscounted.remove(&id);
+        }
+    }
+}
+
 impl Partition {
     /// The epoch in which `node` still believes to lead when it begins to lead in `epoch`, if another broker has led in between.
-    pub(crate) fn epoch_before_missed_leader(&self, node: NodeId, epoch: LeaderEpoch) -> Option<LeaderEpoch> {
+    fn epoch_before_missed_leader(&self, node: NodeId, epoch: LeaderEpoch) -> Option<LeaderEpoch> {
         let replica = self.replica(node).filter(|it| it.open && it.role == Some(ReplicaRole::Leader))?;
         let mut between = self.leaderships.iter().filter(|it| replica.epoch < it.epoch && it.epoch < epoch);
         between.any(|it| it.node != node).then_some(replica.epoch)
     }
+}
 
-    /// Whether such a leader commits records from before its epoch for a follower that has followed another leader since, and
+impl MissedLeader {
+    /// Whether the leader commits records from before its epoch for a follower that has followed another leader since, and
     /// lacks them. Kafka 4.3.1: `Replica.resetReplicaState` forgets positions only if the broker did not lead before.
-    pub(crate) fn is_committed_by_old_positions(&self, moved: &HighWatermarkAdvance) -> bool {
-        let Some((by, before)) = self.missed_a_leader else { return false };
-        let mut counted = moved.counted.iter().filter_map(|node| self.replica(node));
+    fn counts_old_positions(&self, partition: &Partition, moved: &HighWatermarkAdvance) -> bool {
+        let MissedLeader { by, before, .. } = *self;
+        let mut counted = moved.counted.iter().filter_map(|node| partition.replica(node));
         (by.node, by.epoch) == (moved.node, moved.epoch)
             && moved.to <= by.log_end
-            && counted.any(|it| it.epoch > before && !it.holds(&self.committed_log, moved.to))
+            && counted.any(|it| it.epoch > before && !it.holds(&partition.committed_log, moved.to))
     }
 }
 
 impl Scene<'_> {
     /// Whether such a leader has committed records that a member of the ISR lacks.
     pub(crate) fn has_old_positions(&self, partition: &Partition) -> bool {
-        self.grants(&EXCUSE, partition.has_old_positions)
+        self.grants(&EXCUSE, self.state::<OldPositions>().miscounted.contains(&partition.id))
+    }
+
+    /// The former leader, if it had committed the lost records by positions of followers from an earlier epoch.
+    pub(crate) fn miscounted_by(&self, partition: TopicPartition, loss: &CommittedLoss) -> Option<NodeId> {
+        let state = self.state::<OldPositions>();
+        state.successors.iter().find(|it| it.partition == partition && it.by == loss.by).map(|it| it.former)
     }
 }
 

@@ -1,14 +1,16 @@
 //! Why a leader may reject a producer's oldest open batch as out of order. `new_numbers` and `overtaken_batches` need a reason.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     time::Instant,
     units::{NodeId, TopicPartition},
 };
 
+use super::{ExcuseState, Hooks};
 use crate::judge::{
     history::{SendOutcome, SentRecord},
     scene::Scene,
+    setup::JudgeSetup,
     state::{Lookup, Partition},
 };
 
@@ -17,18 +19,27 @@ const REMEMBERED: usize = 5;
 
 /// When each replica last rebuilt its producer state. A producer snapshot has only one batch of each producer.
 #[derive(Default)]
-pub(crate) struct ProducerReloads(Lookup<(TopicPartition, NodeId), Instant>);
+pub(super) struct ProducerReloads(Lookup<(TopicPartition, NodeId), Instant>);
 
-impl ProducerReloads {
-    pub(crate) fn hear(&mut self, at: Instant, node: NodeId, event: &Event) {
+impl ExcuseState for ProducerReloads {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            before: &[EventKind::Recovered, EventKind::Truncated, EventKind::LogPlaced],
+            ..Hooks::default()
+        }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
         if let Event::Recovered { partition, .. }
         | Event::Truncated { partition, .. }
         | Event::LogPlaced { partition, from: Some(_), .. } = event
         {
-            self.0.insert((*partition, node), at);
+            self.0.insert((*partition, scene.node), scene.at);
         }
     }
+}
 
+impl ProducerReloads {
     /// Whether a replica that has led since then has also rebuilt its state since then.
     fn by_a_leader(&self, partition: &Partition, since: Instant) -> bool {
         let first = partition.leaderships.partition_point(|it| it.at <= since).saturating_sub(1);
@@ -55,8 +66,8 @@ impl Scene<'_> {
         follows_gap
             || is_evicted
             || self.at.since(previous.at).saturating_add(patience.clocks) >= patience.producer_expiration
-            || self.history.producer_reloads.by_a_leader(partition, sent.at)
-            || partition.has_had_forgetful_leader()
+            || self.state::<ProducerReloads>().by_a_leader(partition, sent.at)
+            || self.has_had_forgetful_leader(partition)
             || self.may_lack_records_since(partition, previous.at)
             || self.cluster.has_namesake(id.topic)
     }

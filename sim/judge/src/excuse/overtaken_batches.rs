@@ -1,16 +1,18 @@
 //! A leader refuses the first batch of a producer, and accepts the second one.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ErrorCode,
     time::Instant,
     units::{NodeId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
+    found::Found,
     history::{History, SendOutcome, SentRecord},
     scene::Scene,
+    setup::JudgeSetup,
     state::Lookup,
     transactions::SentTransaction,
 };
@@ -27,13 +29,16 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// When each partition last refused a batch of a producer that then sent it again.
 #[derive(Default)]
-pub(crate) struct RefusedBatches {
+pub(super) struct RefusedBatches {
     refused: Lookup<(TopicPartition, NodeId), Instant>,
 }
 
-impl RefusedBatches {
-    /// A producer sends a batch again.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for RefusedBatches {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::BatchRetried], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         use ErrorCode::{
             NotEnoughReplicas, NotEnoughReplicasAfterAppend, NotLeaderOrFollower, UnknownTopicOrPartition,
         };
@@ -44,21 +49,6 @@ impl RefusedBatches {
         ) {
             self.refused.insert((*partition, scene.node), scene.at);
         }
-    }
-
-    /// Whether a later batch of this transaction may have overtaken one that was refused.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction, error: ErrorCode) -> bool {
-        let was_refused = |partition| {
-            let refused = self.refused.get(&(partition, scene.node));
-            let mut records = transaction.records.iter().map(|at| &scene.history.records[*at as usize]);
-            let place = scene.history.place_of(partition);
-            refused.is_some_and(|at| *at >= transaction.began)
-                && records.find(|it| Some(it.place) == place).is_some_and(|it| scene.may_be_out_of_order(it))
-        };
-        scene.grants(
-            &EXCUSE,
-            error == ErrorCode::OutOfOrderSequenceNumber && scene.partitions_of(transaction).any(was_refused),
-        )
     }
 }
 
@@ -100,6 +90,22 @@ impl Scene<'_> {
                 self.excuses_overtaken(sent)
             }
         })
+    }
+
+    /// Whether a later batch of this transaction may have overtaken one that was refused.
+    pub(super) fn has_overtaken_batch(&self, transaction: &SentTransaction, error: ErrorCode) -> bool {
+        let state = self.state::<RefusedBatches>();
+        let was_refused = |partition| {
+            let refused = state.refused.get(&(partition, self.node));
+            let mut records = transaction.records.iter().map(|at| &self.history.records[*at as usize]);
+            let place = self.history.place_of(partition);
+            refused.is_some_and(|at| *at >= transaction.began)
+                && records.find(|it| Some(it.place) == place).is_some_and(|it| self.may_be_out_of_order(it))
+        };
+        self.grants(
+            &EXCUSE,
+            error == ErrorCode::OutOfOrderSequenceNumber && self.partitions_of(transaction).any(was_refused),
+        )
     }
 }
 

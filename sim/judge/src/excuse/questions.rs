@@ -8,8 +8,12 @@ use trial_model::{
 };
 
 use super::{
-    damaged_files, deleted_topics, forgotten_deletions, late_ends, lost_markers, lost_places,
-    raised_min_insync, shared_epochs, trusted_restarts,
+    damaged_files, deleted_topics, forgotten_deletions,
+    late_ends::{self, LateEnds},
+    lost_markers, lost_places,
+    shared_epochs::{self, SharedEpochs},
+    skipped_markers::SkippedMarkers,
+    trusted_restarts,
 };
 use crate::judge::{
     history::SentRecord,
@@ -21,10 +25,10 @@ use crate::judge::{
 impl Scene<'_> {
     /// Whether replicas of a partition may lack committed records.
     pub(crate) fn excuses_losses_in(&self, partition: &Partition) -> bool {
-        self.grants(&raised_min_insync::EXCUSE, partition.has_old_minimum)
+        self.has_old_minimum(partition)
             || self.has_old_positions(partition)
             || self.has_lost_too_many_replicas(partition)
-            || self.grants(&trusted_restarts::EXCUSE, partition.trusts_lossy_leader())
+            || self.grants(&trusted_restarts::EXCUSE, self.trusts_lossy_leader(partition))
     }
 
     /// The same for one replica, which may also have diverged, or be shorter because a file of its log was damaged.
@@ -32,7 +36,7 @@ impl Scene<'_> {
         self.has_diverged(partition, node)
             || self.has_passed_forgotten(partition, node)
             || self.excuses_losses_in(partition)
-            || self.grants(&trusted_restarts::EXCUSE, partition.trusts_lossy(node))
+            || self.grants(&trusted_restarts::EXCUSE, self.trusts_lossy(partition, node))
             || self.grants(&damaged_files::EXCUSE, partition.may_be_cut_on(node))
     }
 
@@ -80,7 +84,7 @@ impl Scene<'_> {
         self.excuses_losses_in(partition)
             || self.excuses_loss_at(partition, offset, Instant::ZERO)
             || (isolated && self.excuses_loss_at(partition, last, Instant::ZERO))
-            || (isolated && (self.grants(&lost_markers::EXCUSE, partition.lacks_marker) || partition.losses.iter().any(may_be_marker)))
+            || (isolated && (self.grants(&lost_markers::EXCUSE, self.lacks_marker(partition)) || partition.losses.iter().any(may_be_marker)))
             || self.grants(&damaged_files::EXCUSE, isolated && partition.is_damaged_between(offset, before, Instant::ZERO))
             || self.grants(&forgotten_deletions::EXCUSE, isolated && partition.may_wait_for_deleted(offset))
             // The chosen leader has not begun yet, but may still lead by an earlier election.
@@ -98,9 +102,9 @@ impl Scene<'_> {
             loss.by.at >= since || loss.strayed.is_some_and(|(_, until)| until >= since)
         };
         Scene { hearing: None, ..*self }.excuses_losses_in(log)
-            || log.may_have_two_histories()
+            || self.may_have_two_histories(log)
             || log.deleted
-            || log.has_damaged_leader(since)
+            || self.has_damaged_leader(log, since)
             || self.has_loss(log, is_later)
     }
 }
@@ -152,8 +156,8 @@ impl Scene<'_> {
         };
         !self.setup.demands(check)
             && (self.has_unwritten_states()
-                || self.grants(&late_ends::EXCUSE, has(&self.history.late_ends.ids))
-                || self.grants(&shared_epochs::EXCUSE, has(&self.history.shared_epochs.ids))
+                || self.grants(&late_ends::EXCUSE, has(&self.state::<LateEnds>().ids))
+                || self.grants(&shared_epochs::EXCUSE, has(&self.state::<SharedEpochs>().ids))
                 || self.has_lost_state_of(id)
                 || self.has_lost_decision_of(id))
     }
@@ -198,8 +202,8 @@ impl Scene<'_> {
 
     /// Whether a processor cannot read `input`, because the restoration of its store waits for an open transaction.
     pub(crate) fn excuses_restoration(&self, check: &str, client: NodeId, input: TopicPartition) -> bool {
-        let restoring = self.history.skipped_markers.restoring.get(&(client, input));
-        let Some(&(changelog, end)) = restoring else { return false };
+        let restoring = self.state::<SkippedMarkers>().restoring.get(&(client, input)).copied();
+        let Some((changelog, end)) = restoring else { return false };
         let Some(log) = self.cluster.partition(changelog) else { return false };
         self.setup.client(client).is_some_and(|it| it.read_committed)
             && !self.setup.demands(check)
@@ -213,10 +217,13 @@ impl Scene<'_> {
             return self.grants(&deleted_topics::EXCUSE, true);
         };
         self.confuses_topics(self.cluster.has_namesake(partition.topic))
-            || self.grants(known.why_forgetful(), known.has_had_forgetful_leader())
+            || self.grants(self.why_forgetful(known), self.has_had_forgetful_leader(known))
             || !self.setup.demands(check)
                 && (self.excuses_losses_in(known)
-                    || self.grants(&lost_places::EXCUSE, known.lacks_marker || self.may_lack_records(known)))
+                    || self.grants(
+                        &lost_places::EXCUSE,
+                        self.lacks_marker(known) || self.may_lack_records(known),
+                    ))
     }
 
     /// What the coordinator knows of a producer's `transactional.id`.

@@ -1,14 +1,17 @@
 //! A transactional id gets another producer id while a verification of the former one is queued at a leader.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::ErrorCode,
     time::Instant,
     units::{ProducerEpoch, TransactionalId},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{history::SendOutcome, scene::Scene, state::Lookup, transactions::SentTransaction};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found, history::SendOutcome, scene::Scene, setup::JudgeSetup, state::Lookup,
+    transactions::SentTransaction,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "queued_verifications",
@@ -22,13 +25,16 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// The last epoch of the former producer id of each transactional id, and when that id was replaced.
 #[derive(Default)]
-pub(crate) struct QueuedVerifications {
+pub(super) struct QueuedVerifications {
     replaced: Lookup<TransactionalId, (ProducerEpoch, Instant)>,
 }
 
-impl QueuedVerifications {
-    /// A coordinator has committed a state. The judge still has the one before.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for QueuedVerifications {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::TransactionStateChanged], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         if let Event::TransactionStateChanged { transactional_id, producer, .. } = event
             && let Some(former) = scene.cluster.transactions.get(transactional_id)
             && former.producer != *producer
@@ -36,34 +42,36 @@ impl QueuedVerifications {
             self.replaced.insert(transactional_id.clone(), (former.epoch, scene.at));
         }
     }
+}
 
+impl Scene<'_> {
     /// Whether the former producer id has a higher epoch, and its last transaction had a record without an answer when this one
     /// began, for a leader that this one needs too.
     ///
     /// Kafka: `AddPartitionsToTxnManager.addTxnData` queues one verification for each transactional id.
-    pub(crate) fn excuses(
+    pub(super) fn has_queued_verification(
         &self,
-        scene: Scene<'_>,
         epoch: ProducerEpoch,
         transaction: &SentTransaction,
         error: ErrorCode,
     ) -> bool {
-        let Some(&(former_epoch, replaced)) = self.replaced.get(&transaction.id) else { return false };
-        let all = &scene.history.transactions.all;
+        let state = self.state::<QueuedVerifications>();
+        let Some(&(former_epoch, replaced)) = state.replaced.get(&transaction.id) else { return false };
+        let all = &self.history.transactions.all;
         let last = all.iter().rfind(|it| it.id == transaction.id && it.began < replaced);
         let leaders = |at: &u32| {
-            let place = scene.history.records[*at as usize].place;
-            let partition = scene.cluster.partition(scene.history.partitions[place as usize].id);
+            let place = self.history.records[*at as usize].place;
+            let partition = self.cluster.partition(self.history.partitions[place as usize].id);
             partition.into_iter().flat_map(|it| &it.elected).filter_map(|it| it.leader)
         };
         let is_queued = |at: &u32| {
-            let sent = &scene.history.records[*at as usize];
+            let sent = &self.history.records[*at as usize];
             let is_answered = matches!(sent.outcome, SendOutcome::Acked | SendOutcome::Failed);
             (!is_answered || sent.told >= transaction.began)
                 && leaders(at)
                     .any(|leader| transaction.records.iter().flat_map(leaders).any(|it| it == leader))
         };
-        scene.grants(
+        self.grants(
             &EXCUSE,
             error == ErrorCode::InvalidProducerEpoch
                 && epoch < former_epoch

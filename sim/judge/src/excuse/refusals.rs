@@ -1,4 +1,4 @@
-//! May a leader refuse the transaction of a producer? Several excuses answer, and each needs a memory of events.
+//! May a leader refuse the transaction of a producer? Several excuses answer.
 
 use trial_model::{
     event::{Event, EventKind},
@@ -7,13 +7,9 @@ use trial_model::{
     units::{NodeId, ProducerEpoch, ProducerId},
 };
 
-use super::{
-    forgotten_batches::ForgottenBatches, forgotten_verifications::ForgottenVerifications,
-    late_batches::LateBatches, late_markers::LateMarkers, lowered_version::LoweredVersion,
-    overtaken_batches::RefusedBatches, queued_verifications::QueuedVerifications,
-};
+use super::{ExcuseState, Hooks};
 use crate::{
-    judge::{scene::Scene, state::Lookup, transactions::SentTransaction},
+    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction},
     trace::world_event::WorldEvent,
 };
 
@@ -26,72 +22,44 @@ pub(crate) struct Identity {
     pub since: Instant,
 }
 
-/// What these excuses remember.
+/// The identity of each client that runs.
 #[derive(Default)]
-pub(crate) struct Refusals {
-    /// The identity of each client that runs.
-    pub held: Lookup<NodeId, Identity>,
-    pub lowered: LoweredVersion,
-    late_markers: LateMarkers,
-    late_batches: LateBatches,
-    refused_batches: RefusedBatches,
-    forgotten_batches: ForgottenBatches,
-    forgotten_verifications: ForgottenVerifications,
-    queued_verifications: QueuedVerifications,
-}
+pub(super) struct Identities(Lookup<NodeId, Identity>);
 
-impl Refusals {
-    /// The events for a check that asks: those that [`Refusals::hear`] needs, and those of transactions and their failures.
-    pub(crate) const EVENTS: &[EventKind] = &[
-        EventKind::ProducerEpochRaised,
-        EventKind::TransactionRulesChanged,
-        EventKind::MarkerAppended,
-        EventKind::BatchRetried,
-        EventKind::Recovered,
-        EventKind::ReplicaStopped,
-        EventKind::TransactionStateChanged,
-        EventKind::TransactionsLoaded,
-        EventKind::TransactionsUnloaded,
-        EventKind::TransactionFailed,
-        EventKind::TransactionCallTimedOut,
-        EventKind::RecordFailed,
-    ];
+impl ExcuseState for Identities {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::ProducerEpochRaised], ..Hooks::default() }
+    }
 
-    /// Processes an event, before the judge applies it.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
-        match event {
-            Event::ProducerEpochRaised { id, epoch } => {
-                self.held.insert(scene.node, Identity { id: *id, epoch: *epoch, since: scene.at });
-            }
-            Event::TransactionRulesChanged { .. } => self.lowered.hear(scene, event),
-            Event::MarkerAppended { .. } => self.late_markers.hear(scene, event),
-            Event::Recovered { .. } => self.forgotten_batches.hear(scene, event),
-            Event::ReplicaStopped { .. } => self.forgotten_verifications.hear(scene, event),
-            Event::TransactionStateChanged { .. } => self.queued_verifications.hear(scene, event),
-            Event::BatchRetried { .. } => {
-                self.late_batches.hear(scene, event);
-                self.refused_batches.hear(scene, event);
-            }
-            _ => {}
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Event::ProducerEpochRaised { id, epoch } = *event {
+            self.0.insert(scene.node, Identity { id, epoch, since: scene.at });
         }
     }
 
     /// Forgets the identity of a former process. Its last step comes after its end, so this waits for the next start.
-    pub(crate) fn world(&mut self, event: &WorldEvent) {
+    fn after_world(&mut self, _: Scene<'_>, event: &WorldEvent) {
         if let WorldEvent::NodeStarted { node } = event {
-            self.held.remove(node);
+            self.0.remove(node);
         }
+    }
+}
+
+impl Scene<'_> {
+    /// The identity of the scene's node, if it has one.
+    pub(crate) fn identity(&self) -> Option<Identity> {
+        self.state::<Identities>().0.get(&self.node).copied()
     }
 
     /// Whether the transaction of the scene's node may fail with `error`.
-    pub(crate) fn excuses(&self, scene: Scene<'_>, transaction: &SentTransaction, error: ErrorCode) -> bool {
-        let Some(held) = self.held.get(&scene.node) else { return false };
-        self.late_markers.excuses(scene, (held.id, held.epoch), transaction, error)
-            || self.late_batches.excuses(scene, held.since, transaction, error)
-            || self.refused_batches.excuses(scene, transaction, error)
-            || self.forgotten_batches.excuses(scene, &self.late_batches, transaction, error)
-            || self.forgotten_verifications.excuses(scene, transaction, error)
-            || self.queued_verifications.excuses(scene, held.epoch, transaction, error)
-            || self.lowered.excuses(scene, transaction)
+    pub(crate) fn excuses_refusal(&self, transaction: &SentTransaction, error: ErrorCode) -> bool {
+        let Some(held) = self.identity() else { return false };
+        self.has_late_marker((held.id, held.epoch), transaction, error)
+            || self.has_late_batch(held.since, transaction, error)
+            || self.has_overtaken_batch(transaction, error)
+            || self.has_forgotten_batch(transaction, error)
+            || self.has_forgotten_verification(transaction, error)
+            || self.has_queued_verification(held.epoch, transaction, error)
+            || self.has_lowered_version(transaction)
     }
 }

@@ -2,10 +2,18 @@
 
 use std::time::Duration;
 
-use trial_model::{time::Instant, units::NodeId};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::ApiKey,
+    time::Instant,
+    units::NodeId,
+};
 
-use super::{Excuse, OnKafka, throttled_clients::WAITED_FOR};
-use crate::judge::scene::Scene;
+use super::{Excuse, ExcuseState, Hooks, OnKafka, throttled_clients::WAITED_FOR};
+use crate::{
+    judge::{scene::Scene, setup::JudgeSetup, state::Lookup},
+    trace::world_event::WorldEvent,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "refused_clients",
@@ -16,6 +24,35 @@ pub(super) const EXCUSE: Excuse = Excuse {
     ticket: "KIP-11",
     on_kafka: OnKafka::Seen("excuses/member-loses-its-right"),
 };
+
+/// When each process was last refused the metadata of a topic, if it has got none since.
+#[derive(Default)]
+pub(super) struct BlindClients(Lookup<NodeId, Instant>);
+
+impl ExcuseState for BlindClients {
+    fn hears(setup: &JudgeSetup) -> Hooks {
+        if setup.security.is_none() {
+            return Hooks::default();
+        }
+        Hooks { after: &[EventKind::AccessDenied, EventKind::MetadataLearned], ..Hooks::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        match event {
+            Event::AccessDenied { decision } if decision.api == ApiKey::Metadata => {
+                self.0.extend(decision.client.map(|client| (client, scene.at)));
+            }
+            Event::MetadataLearned { .. } => _ = self.0.remove(&scene.node),
+            _ => {}
+        }
+    }
+
+    fn after_world(&mut self, _: Scene<'_>, event: &WorldEvent) {
+        if let WorldEvent::NodeStarted { node } = event {
+            self.0.remove(node);
+        }
+    }
+}
 
 /// How long a client needs after a refusal to try again, and to be refused again. Its back-offs grow to a second each.
 const AFTERWARDS: Duration = Duration::from_secs(3);
@@ -34,7 +71,8 @@ impl Scene<'_> {
         };
         let is_recent = |at: Instant| self.at < at + AFTERWARDS && !WAITED_FOR.contains(&check);
         let group = |node: NodeId| Some(&self.setup.client(node)?.member.as_ref()?.group);
-        let is_blind = |node: NodeId, since: Option<Instant>| {
+        let is_blind = |node: NodeId| {
+            let since = self.state::<BlindClients>().0.get(&node).copied();
             let age = self
                 .setup
                 .client(node)
@@ -50,7 +88,7 @@ impl Scene<'_> {
             is_near
                 && (is_recent(it.at)
                     || it.has_given_up
-                    || is_blind(*node, it.blind_since)
+                    || is_blind(*node)
                     || access.still_lacks(&security.config, *node))
         });
         !self.setup.demands(check) && self.grants(&EXCUSE, is_refused)

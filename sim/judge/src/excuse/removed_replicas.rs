@@ -1,16 +1,18 @@
 //! A reassignment removes a replica, and its broker stays in the ELR.
 
 use trial_model::{
-    event::{Event, PartitionState},
+    event::{Event, EventKind},
     time::Instant,
-    units::{NodeId, NodeSet},
+    units::{NodeSet, TopicPartition},
 };
 
-use super::{Excuse, KafkaBug, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
 use crate::judge::{
     findings::Finding,
+    found::Found,
     scene::Scene,
-    state::{Cluster, Partition},
+    setup::JudgeSetup,
+    state::{Lookup, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -23,79 +25,86 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("regressions/move-to-one-replica-then-a-crash"),
 };
 
-/// What a partition's ELR has of brokers whose replicas were deleted.
-#[derive(Clone, Debug, Default)]
-pub struct RemovedReplicas {
-    /// The members of the ELR whose replicas were removed, even if they have a new one.
-    pub(crate) eligible: NodeSet,
-    /// All brokers that have ever had a replica.
-    pub(crate) were_replicas: NodeSet,
+/// What the ELRs do not show of removed replicas.
+#[derive(Default)]
+pub(super) struct Removals {
+    /// Whether an ELR has ever had a broker without a replica.
+    pub(super) has_any: bool,
     /// The brokers whose replicas the last cancellation has removed.
-    cancelled: NodeSet,
-    /// The last such member that was elected.
-    pub(crate) elected: Option<NodeId>,
-    /// Since when the partition has no leader.
-    leaderless_since: Option<Instant>,
+    cancelled: Lookup<TopicPartition, NodeSet>,
+    /// Since when partitions have no leader.
+    leaderless_since: Lookup<TopicPartition, Instant>,
 }
 
-impl RemovedReplicas {
-    /// Takes the next state of the partition. Returns whether it elects a broker whose replica was deleted.
-    pub(crate) fn apply(&mut self, at: Instant, state: &PartitionState) -> bool {
-        let elected = state.leader.filter(|leader| self.eligible.contains(*leader));
-        let is_removed = |node: &NodeId| self.eligible.contains(*node) || !state.replicas.contains(node);
-        self.eligible = state.elr.iter().filter(is_removed).collect();
-        self.were_replicas = self.were_replicas.iter().chain(state.replicas.iter().copied()).collect();
-        self.elected = elected.or(self.elected);
-        self.leaderless_since = state.leader.is_none().then(|| self.leaderless_since.unwrap_or(at));
-        elected.is_some()
-    }
-}
-
-impl Partition {
-    /// Notes the replicas that a cancellation removes. `replicas` are those after the end of its move.
-    pub(crate) fn ends_move_with(&mut self, replicas: &[NodeId]) {
-        let added = self.moving.iter().flat_map(|it| it.adding.iter());
-        self.removed.cancelled = added.filter(|it| !replicas.contains(it)).collect();
+impl ExcuseState for Removals {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            before: &[EventKind::LeaderElected, EventKind::IsrShrunk, EventKind::PartitionChanged],
+            applying: &[
+                EventKind::LeaderElected,
+                EventKind::IsrShrunk,
+                EventKind::IsrExpanded,
+                EventKind::PartitionChanged,
+                EventKind::ReplicasMoved,
+            ],
+            ..Hooks::default()
+        }
     }
 
-    /// Whether it has no leader, and only brokers without its records in the ELR.
-    pub(super) fn waits_for_removed_replica(&self) -> bool {
-        !self.removed.eligible.is_empty()
-            && !self.rules.stays_unclean()
-            && !self.deleted
-            && self.removed.leaderless_since.is_some()
-            && self.candidates().next().is_none()
+    fn before(&mut self, _: Scene<'_>, event: &Event) {
+        if let Event::LeaderElected { state, .. }
+        | Event::IsrShrunk { state, .. }
+        | Event::PartitionChanged { state, .. } = event
+        {
+            self.has_any |= state.elr.iter().any(|it| !state.replicas.contains(&it));
+        }
     }
 
-    /// `orders-0 has no leader since 26.0s`, if that is so.
-    pub(super) fn without_leader(&self, cluster: &Cluster) -> Option<String> {
-        let since = self.removed.leaderless_since?;
-        Some(format!("{} has no leader since {since}s, and will get none", cluster.called(self.id)))
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Some((partition, state)) = scene.cluster.new_state(scene.node, event) {
+            match state.leader {
+                Some(_) => _ = self.leaderless_since.remove(&partition),
+                None => _ = self.leaderless_since.entry(partition).or_insert(scene.at),
+            }
+        } else if let Event::ReplicasMoved { partition, moved, at, .. } = event
+            && scene.cluster.is_news(scene.node, *at)
+            && moved.adding.is_empty()
+            && moved.removing.is_empty()
+        {
+            let moving = scene.cluster.partition(*partition).and_then(|it| it.moving.as_ref());
+            let added = moving.iter().flat_map(|it| it.adding.iter());
+            self.cancelled.insert(*partition, added.filter(|it| !moved.replicas.contains(it)).collect());
+        }
     }
-}
-
-/// Whether an event leaves a broker in the ELR that has no replica.
-pub(crate) fn keeps_removed_replica(event: &Event) -> bool {
-    let (Event::LeaderElected { state, .. }
-    | Event::IsrShrunk { state, .. }
-    | Event::PartitionChanged { state, .. }) = event
-    else {
-        return false;
-    };
-    state.elr.iter().any(|it| !state.replicas.contains(&it))
 }
 
 impl Scene<'_> {
+    /// Whether a partition has no leader, and only brokers without its records in the ELR.
+    pub(super) fn waits_for_removed_replica(&self, partition: &Partition) -> bool {
+        !partition.removed.eligible.is_empty()
+            && !partition.rules.stays_unclean()
+            && !partition.deleted
+            && self.state::<Removals>().leaderless_since.contains_key(&partition.id)
+            && partition.candidates().next().is_none()
+    }
+
+    /// `orders-0 has no leader since 26.0s`, if that is so.
+    pub(super) fn without_leader(&self, partition: &Partition) -> Option<String> {
+        let since = *self.state::<Removals>().leaderless_since.get(&partition.id)?;
+        Some(format!("{} has no leader since {since}s, and will get none", self.cluster.called(partition.id)))
+    }
+
     pub(super) fn removed_replica_of(&self, partition: &Partition) -> Option<KafkaBug> {
         let broker =
-            partition.removed.eligible.iter().next().filter(|_| partition.waits_for_removed_replica())?;
-        let is_seen = partition.removed.cancelled.contains(broker);
+            partition.removed.eligible.iter().next().filter(|_| self.waits_for_removed_replica(partition))?;
+        let is_seen =
+            self.state::<Removals>().cancelled.get(&partition.id).is_some_and(|it| it.contains(broker));
         let by = if is_seen { "a cancelled move" } else { "a move" };
         Some(KafkaBug {
             finding: Finding::KafkaElectsNoLeader,
             partition: partition.id,
             offset: None,
-            what: partition.without_leader(self.cluster)?,
+            what: self.without_leader(partition)?,
             why: format!(
                 "{by} took the replica from {broker}, and left it in the ELR. The last known leader may lead only if the ELR is empty. An unclean election ends the wait"
             ),
@@ -126,6 +135,7 @@ impl Scene<'_> {
 mod tests {
     use super::*;
     use crate::{judge::testing::*, trace::world_event::Phase};
+    use trial_model::event::PartitionState;
 
     #[test]
     fn a_write_may_wait_only_while_the_elr_has_nothing_but_removed_replicas() {

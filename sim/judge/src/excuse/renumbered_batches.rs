@@ -1,12 +1,13 @@
 //! A topic is created again while an idempotent producer writes to it.
 
 use trial_model::{
+    event::{Event, EventKind},
     time::Instant,
     units::{NodeId, TopicId},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{history::SentRecord, scene::Scene};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{history::SentRecord, scene::Scene, setup::JudgeSetup, state::Lookup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "renumbered_batches",
@@ -18,6 +19,24 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::NotConfirmed("its scenario depends on chance, and did not come about there"),
 };
 
+/// When each producer last raised its epoch.
+#[derive(Default)]
+pub(super) struct RaisedEpochs(Lookup<NodeId, Instant>);
+
+impl ExcuseState for RaisedEpochs {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { after: &[EventKind::ProducerEpochRaised], ..Hooks::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        if let Event::ProducerEpochRaised { epoch, .. } = event
+            && epoch.0 > 0
+        {
+            self.0.insert(scene.node, scene.at);
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether a producer may have given new numbers to a record that its topic already has.
     ///
@@ -25,8 +44,8 @@ impl Scene<'_> {
     /// to the new topic and some to the old one, where their numbers do not fit. It then raises its epoch, gives all
     /// batches new numbers, and sends them again, also those that the new topic already has.
     pub(super) fn was_renumbered(&self, topic: TopicId, sent: &SentRecord) -> bool {
-        let raised = |(node, at): &(NodeId, Instant)| *node == sent.node && *at >= sent.at;
-        self.grants(&EXCUSE, self.cluster.has_namesake(topic) && self.history.raised.iter().any(raised))
+        let raised = self.state::<RaisedEpochs>().0.get(&sent.node).is_some_and(|at| *at >= sent.at);
+        self.grants(&EXCUSE, self.cluster.has_namesake(topic) && raised)
     }
 }
 

@@ -1,9 +1,17 @@
 //! A group coordinator initialises the state of a share group that is in use.
 
-use trial_model::{group::OFFSETS_TOPIC, units::GroupId};
+use trial_model::{
+    event::{Event, EventKind},
+    group::OFFSETS_TOPIC,
+    units::{GroupId, TopicPartition},
+};
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::shares::SharedLog};
+use super::{Excuse, ExcuseState, Hooks, OnKafka, lost_share_state::ShareStateLogs};
+use crate::judge::{
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, shares::SharedLog},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_initializations",
@@ -15,6 +23,25 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/share-group-is-initialised-again"),
 };
 
+/// For each group and partition, how many calls to initialise its state have begun since the last one that took effect.
+#[derive(Default)]
+pub(super) struct FruitlessCalls(Lookup<(GroupId, TopicPartition), u32>);
+
+impl ExcuseState for FruitlessCalls {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { after: &[EventKind::ShareInitializing, EventKind::ShareSnapshotKept], ..Hooks::default() }
+    }
+
+    fn after(&mut self, _: Scene<'_>, event: &Event) {
+        let Some(key) = event.group().cloned().zip(event.partition()) else { return };
+        match event {
+            Event::ShareInitializing { attempt: Some(1), .. } => *self.0.entry(key).or_default() += 1,
+            Event::ShareSnapshotKept { is_reset: true, .. } => _ = self.0.remove(&key),
+            _ => {}
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether a state was replaced by an empty one, while a log of `__consumer_offsets` may lack records.
     pub(crate) fn is_initialized_again(&self, check: &str, log: &SharedLog) -> bool {
@@ -23,8 +50,9 @@ impl Scene<'_> {
 
     /// Whether the coordinator keeps trying to initialise a state that exists. One rejected partition fails the whole call.
     pub(crate) fn is_refused_initialization(&self, check: &str, group: &GroupId) -> bool {
-        let mut logs = self.cluster.shares.groups().filter(|it| it.0 == group).flat_map(|it| it.1.values());
-        let is_refused = logs.any(|it| it.kept_in.is_some() && it.fruitless_calls > 2);
+        let (calls, kept) = (self.state::<FruitlessCalls>(), self.state::<ShareStateLogs>());
+        let is_refused =
+            calls.0.iter().any(|(key, calls)| key.0 == *group && *calls > 2 && kept.0.contains_key(key));
         self.grants(&EXCUSE, !self.setup.demands(check) && is_refused && self.may_lack_groups())
     }
 

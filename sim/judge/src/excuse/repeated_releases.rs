@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     units::{GroupId, NodeId, TopicPartition},
     zookeeper::ZnodeEvent,
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_releases",
@@ -23,23 +23,15 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// What has happened to the znodes in `owners`, by path.
 #[derive(Default)]
-pub(crate) struct RepeatedReleases(BTreeMap<String, OwnerZnode>);
+pub(super) struct RepeatedReleases(BTreeMap<String, OwnerZnode>);
 
-#[derive(Default)]
-struct OwnerZnode {
-    /// The member that has created it last.
-    holder: Option<NodeId>,
-    /// Members that have deleted it since they last created it.
-    released: BTreeSet<NodeId>,
-    /// Members whose znode another one has deleted. They believe that they still have it, and delete it later, too.
-    robbed: BTreeSet<NodeId>,
-}
+impl ExcuseState for RepeatedReleases {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { before: &[EventKind::ZooKeeperApplied], ..Hooks::default() }
+    }
 
-impl RepeatedReleases {
-    /// Processes an event, before the judge applies it.
-    ///
     /// Kafka 0.8: `ZookeeperConsumerConnector.deletePartitionOwnershipFromZK` does not look whose znode it is.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
         let Event::ZooKeeperApplied { transaction } = event else { return };
         if transaction.call.zxid <= scene.cluster.ensemble.committed {
             return;
@@ -65,18 +57,25 @@ impl RepeatedReleases {
             }
         }
     }
+}
 
+#[derive(Default)]
+struct OwnerZnode {
+    /// The member that has created it last.
+    holder: Option<NodeId>,
+    /// Members that have deleted it since they last created it.
+    released: BTreeSet<NodeId>,
+    /// Members whose znode another one has deleted. They believe that they still have it, and delete it later, too.
+    robbed: BTreeSet<NodeId>,
+}
+
+impl Scene<'_> {
     /// Whether a repeated deletion has taken the znode of `member` for this partition.
-    pub(crate) fn excuses(
-        &self,
-        scene: Scene<'_>,
-        group: &GroupId,
-        of: TopicPartition,
-        member: NodeId,
-    ) -> bool {
+    pub(crate) fn has_lost_znode(&self, group: &GroupId, of: TopicPartition, member: NodeId) -> bool {
+        let state = self.state::<RepeatedReleases>();
         let path = |topic| format!("/consumers/{group}/owners/{topic}/{}", of.partition);
-        let znode = scene.cluster.topic_name(of.topic).and_then(|topic| self.0.get(&path(topic)));
-        scene.grants(&EXCUSE, znode.is_some_and(|it| it.robbed.contains(&member)))
+        let znode = self.cluster.topic_name(of.topic).and_then(|topic| state.0.get(&path(topic)));
+        self.grants(&EXCUSE, znode.is_some_and(|it| it.robbed.contains(&member)))
     }
 }
 

@@ -1,15 +1,18 @@
 //! A group coordinator does not know that it was replaced.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::{
+    event::{Event, EventKind},
     time::Instant,
     units::{GroupId, MemberId, Offset, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
+    found::Found,
     scene::Scene,
+    setup::JudgeSetup,
     state::groups::{Group, GroupProgress, Groups, Instance},
 };
 
@@ -23,12 +26,35 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/former-coordinator-fences-a-member"),
 };
 
+/// The groups to which a coordinator that had not heard of its successor has told an old committed offset.
+#[derive(Default)]
+pub(super) struct OldOffsets(BTreeSet<GroupId>);
+
+impl ExcuseState for OldOffsets {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::CommittedTold], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Event::CommittedTold { group, partition, offset } = event else { return };
+        let groups = &scene.cluster.groups;
+        let Some(known) = groups.group(group) else { return };
+        let Some(progress) = known.progress_in(*partition) else { return };
+        let newest = progress.commits.iter().rfind(|it| it.told && !it.forgotten);
+        if (groups.has_pending(group, *partition) || newest.map(|it| it.offset) != *offset)
+            && groups.is_outdated(scene.at, known, progress, *offset)
+        {
+            self.0.insert(group.clone());
+        }
+    }
+}
+
 /// How long an answer of a coordinator that has stopped may be under way.
 const UNDER_WAY: Duration = Duration::from_secs(3);
 
 impl Groups {
     /// Whether a coordinator that has not heard of its successor tells that `offset` is committed.
-    pub fn is_outdated(
+    fn is_outdated(
         &self,
         now: Instant,
         group: &Group,
@@ -99,7 +125,7 @@ impl Scene<'_> {
     /// Whether a member of the group was told an old committed offset. The records from there on may be processed
     /// again.
     pub(super) fn was_told_old_offset(&self, group: &GroupId) -> bool {
-        self.grants(&EXCUSE, self.cluster.groups.group(group).is_some_and(|group| group.told_old_offset))
+        self.grants(&EXCUSE, self.state::<OldOffsets>().0.contains(group))
     }
 }
 

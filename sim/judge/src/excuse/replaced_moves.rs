@@ -1,9 +1,18 @@
 //! A reassignment replaces one that has not ended.
 
-use trial_model::units::{NodeId, NodeSet};
+use trial_model::{
+    event::{Event, EventKind},
+    units::{NodeSet, TopicPartition},
+};
 
-use super::{Excuse, KafkaBug, OnKafka};
-use crate::judge::{findings::Finding, scene::Scene, state::Partition};
+use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
+use crate::judge::{
+    findings::Finding,
+    found::Found,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, Partition},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "replaced_moves",
@@ -15,18 +24,47 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("operators/second-move-goes-back"),
 };
 
+/// The requests that have replaced reassignments.
+#[derive(Default)]
+pub(super) struct ReplacedMoves {
+    /// The replicas of the last such request of each partition.
+    asked: Lookup<TopicPartition, NodeSet>,
+    /// The same, if the reassignment has ended without some of them, and no other has followed.
+    unmet: Lookup<TopicPartition, NodeSet>,
+}
+
+impl ExcuseState for ReplacedMoves {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { applying: &[EventKind::MoveReplaced, EventKind::ReplicasMoved], ..Hooks::default() }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        match event {
+            Event::MoveReplaced { partition, asked } => _ = self.asked.insert(*partition, asked.clone()),
+            Event::ReplicasMoved { partition, moved, at, .. } if scene.cluster.is_news(scene.node, *at) => {
+                self.unmet.remove(partition);
+                if moved.adding.is_empty()
+                    && moved.removing.is_empty()
+                    && let Some(asked) = self.asked.remove(partition)
+                    && let Some(moving) =
+                        scene.cluster.partition(*partition).and_then(|it| it.moving.as_ref())
+                {
+                    // A cancellation removes the replicas that were added.
+                    let gone = moving.removing.minus(&moving.adding);
+                    if gone.iter().any(|it| asked.contains(it) && !moved.replicas.contains(&it)) {
+                        self.unmet.insert(*partition, asked);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
 impl Partition {
     /// Whether its reassignment waits for a replica that it removes.
     pub fn moves_for_ever(&self) -> bool {
         self.moving.as_ref().is_some_and(|it| it.adding.iter().any(|broker| it.removing.contains(broker)))
-    }
-
-    /// Compares the `replicas` at the end of its move with the request that has replaced the move, if one has.
-    pub(crate) fn compare_with_request(&mut self, replicas: &[NodeId]) {
-        let (Some(asked), Some(moving)) = (self.asked.take(), &self.moving) else { return };
-        // A cancellation removes the replicas that were added.
-        let gone = moving.removing.minus(&moving.adding);
-        self.unmet = gone.iter().any(|it| asked.contains(it) && !replicas.contains(&it)).then_some(asked);
     }
 }
 
@@ -38,7 +76,10 @@ impl Scene<'_> {
 
     pub(super) fn replaced_move_of(&self, partition: &Partition) -> Option<KafkaBug> {
         let called = self.cluster.called(partition.id);
-        let (finding, what, why) = match (&partition.moving, &partition.unmet) {
+        let (finding, what, why) = match (
+            &partition.moving,
+            self.state::<ReplacedMoves>().unmet.get(&partition.id),
+        ) {
             (Some(moving), _) if partition.moves_for_ever() => (
                 Finding::KafkaNeverEndsMove,
                 format!("the move of {called} never ends"),

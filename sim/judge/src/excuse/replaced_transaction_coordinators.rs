@@ -1,14 +1,14 @@
 //! A transaction coordinator does not know that it was replaced.
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     time::Instant,
     units::{LeaderEpoch, NodeId, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::{
-    judge::{scene::Scene, state::CoordinatedTransaction},
+    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::CoordinatedTransaction},
     trace::world_event::WorldEvent,
 };
 
@@ -36,13 +36,19 @@ struct Host {
 
 /// All transaction coordinators, present and former.
 #[derive(Default)]
-pub(crate) struct TransactionCoordinators {
+pub(super) struct TransactionCoordinators {
     hosts: Vec<Host>,
 }
 
-impl TransactionCoordinators {
-    /// A broker begins or ends to coordinate a partition.
-    pub(crate) fn hear(&mut self, scene: Scene<'_>, event: &Event) {
+impl ExcuseState for TransactionCoordinators {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[EventKind::TransactionsLoaded, EventKind::TransactionsUnloaded],
+            ..Hooks::default()
+        }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
         match event {
             Event::TransactionsLoaded { partition, epoch, .. } => {
                 let (node, partition, epoch) = (scene.node, *partition, *epoch);
@@ -55,36 +61,40 @@ impl TransactionCoordinators {
         }
     }
 
-    /// A process has ended.
-    pub(crate) fn world(&mut self, scene: Scene<'_>, event: &WorldEvent) {
+    fn after_world(&mut self, scene: Scene<'_>, event: &WorldEvent) {
         if let WorldEvent::NodeStopped { node, .. } = event {
             self.ended(scene.at, *node, None);
         }
     }
+}
 
+impl TransactionCoordinators {
     /// A broker no longer coordinates a partition, or none at all.
     fn ended(&mut self, at: Instant, node: NodeId, partition: Option<TopicPartition>) {
         let its = |host: &&mut Host| host.node == node && partition.is_none_or(|it| it == host.partition);
         self.hosts.iter_mut().filter(its).for_each(|host| _ = host.until.get_or_insert(at));
     }
+}
 
+impl Scene<'_> {
     /// Whether a coordinator has loaded the partition of this state since it was reported. It loads uncommitted states, too.
     pub(crate) fn has_loaded_since(&self, known: &CoordinatedTransaction) -> bool {
-        self.hosts.iter().any(|host| host.partition == known.by && host.since > known.at)
+        let state = self.state::<TransactionCoordinators>();
+        state.hosts.iter().any(|host| host.partition == known.by && host.since > known.at)
     }
 
     /// Whether a former coordinator may have answered a producer that has its epoch since `since`. Its successor is the
     /// coordinator in epoch `present`.
-    pub(crate) fn excuses(
+    pub(crate) fn has_replaced_coordinator(
         &self,
-        scene: Scene<'_>,
         known: &CoordinatedTransaction,
         present: Option<LeaderEpoch>,
         since: Instant,
     ) -> bool {
-        scene.grants(
+        let state = self.state::<TransactionCoordinators>();
+        self.grants(
             &EXCUSE,
-            self.hosts.iter().any(|host| {
+            state.hosts.iter().any(|host| {
                 host.partition == known.by
                     && present.is_some_and(|present| host.epoch < present)
                     && host.until.is_none_or(|until| until >= since)

@@ -4,24 +4,73 @@
 use std::ops::Range;
 
 use trial_model::{
-    event::{Event, ReplicaRole},
+    event::{Event, EventKind, ReplicaRole},
     time::Instant,
-    units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
+    units::{LeaderEpoch, NodeId, Offset, TopicPartition},
 };
 
-use super::{Excuse, misread_epochs, trusted_restarts, unregistered_leaders};
+use super::{
+    Excuse, ExcuseState, Hooks,
+    misread_epochs::{self, MisreadEpochs},
+    trusted_restarts, unregistered_leaders,
+};
 use crate::judge::{
+    found::Found,
     scene::Scene,
-    state::{Cluster, CommittedLoss, Lookup, Partition, Replica},
+    setup::JudgeSetup,
+    state::{CommittedLoss, Lookup, Partition, Replica},
 };
 
-/// What restarts that the controller has not heeded have done to a partition.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct UnheededRestarts {
-    /// The brokers on ZooKeeper that have stayed in the ISR although they lost records.
-    pub(super) trusted: NodeSet,
-    /// Those of them that have led since.
-    pub(super) trusted_leaders: NodeSet,
+/// What restarts that the controller has not heeded have done to each partition.
+#[derive(Default)]
+pub(super) struct Rewrites(Lookup<TopicPartition, RewrittenLog>);
+
+impl ExcuseState for Rewrites {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[
+                EventKind::Appended,
+                EventKind::LeaderStarted,
+                EventKind::HighWatermarkAdopted,
+                EventKind::Truncated,
+            ],
+            ..Hooks::default()
+        }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Scene { node, cluster, .. } = scene;
+        match *event {
+            Event::Appended { partition, role: ReplicaRole::Leader, base, end, epoch, .. }
+                if cluster.writes_unregistered(node, partition) =>
+            {
+                let Some(log) = cluster.partition(partition) else { return };
+                let own = self.0.entry(partition).or_default();
+                own.resumes(log, node, epoch, base, &unregistered_leaders::EXCUSE);
+                own.unregistered.insert((node, epoch), end);
+            }
+            Event::LeaderStarted { partition, epoch, log_end, .. } => {
+                if let Some(log) = cluster.partition(partition) {
+                    self.leader_starts(scene, log, epoch, log_end);
+                }
+            }
+            Event::HighWatermarkAdopted { partition, to, .. } => {
+                if let Some(own) = self.0.get_mut(&partition) {
+                    own.exposes(node, to);
+                }
+            }
+            Event::Truncated { partition, to, .. } => {
+                if let Some((own, log)) = self.0.get_mut(&partition).zip(cluster.partition(partition)) {
+                    own.truncates_rewritten(log, node, to);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[derive(Default)]
+struct RewrittenLog {
     rewrites: Vec<Rewrite>,
     /// Each epoch in which an unregistered coordinator has written, and the end of those records. No event shows that it leads.
     unregistered: Lookup<(NodeId, LeaderEpoch), Offset>,
@@ -44,44 +93,25 @@ struct Rewrite {
     catching_up: Vec<(NodeId, Offset)>,
 }
 
-impl Cluster {
-    fn has_rewrites(&self, id: TopicPartition) -> bool {
-        self.partition(id).is_some_and(|it| !it.restarts.rewrites.is_empty())
-    }
-
-    /// Takes an event before the judge applies it.
-    #[inline]
-    pub(crate) fn note_rewrites(&mut self, now: Instant, node: NodeId, event: &Event) {
-        match *event {
-            Event::Appended { partition, role: ReplicaRole::Leader, base, end, epoch, .. }
-                if self.writes_unregistered(node, partition) =>
-            {
-                let partition = self.partition_mut(partition);
-                partition.begins(node, base);
-                partition.resumes(node, epoch, base, &unregistered_leaders::EXCUSE);
-                partition.restarts.unregistered.insert((node, epoch), end);
-            }
-            Event::LeaderStarted { partition, epoch, log_end, .. } => {
-                let partition = self.partition_mut(partition);
-                if partition.trusts_lossy(node) {
-                    partition.restarts.trusted_leaders.insert(node);
-                }
-                let excuse = partition.trusts_lossy_leader().then_some(&trusted_restarts::EXCUSE);
-                let excuse = excuse.or(partition.divergence(node).map(|it| it.excuse));
-                partition.restarts.leaders.extend(excuse.map(|it| (now, node, it)));
-                if partition.restarts.trusted.contains(node) {
-                    partition.resumes(node, epoch, log_end, &trusted_restarts::EXCUSE);
-                }
-                partition.exposes(node, log_end);
-                partition.leads_without_epochs(node);
-            }
-            Event::HighWatermarkAdopted { partition, to, .. } if self.has_rewrites(partition) => {
-                self.partition_mut(partition).exposes(node, to);
-            }
-            Event::Truncated { partition, to, .. } if self.has_rewrites(partition) => {
-                self.partition_mut(partition).truncates_rewritten(node, to);
-            }
-            _ => {}
+impl Rewrites {
+    fn leader_starts(&mut self, scene: Scene<'_>, log: &Partition, epoch: LeaderEpoch, end: Offset) {
+        let node = scene.node;
+        let excuse = scene.trusts_lossy_leader(log).then_some(&trusted_restarts::EXCUSE);
+        let known_from = scene.state::<MisreadEpochs>().lost.get(&(log.id, node)).copied();
+        let is_trusted = scene.trusts(log, node);
+        // Most partitions never need an entry.
+        if excuse.is_none() && known_from.is_none() && !is_trusted && !self.0.contains_key(&log.id) {
+            return;
+        }
+        let own = self.0.entry(log.id).or_default();
+        let excuse = excuse.or(own.divergence(log, node).map(|it| it.excuse));
+        own.leaders.extend(excuse.map(|it| (scene.at, node, it)));
+        if is_trusted {
+            own.resumes(log, node, epoch, end, &trusted_restarts::EXCUSE);
+        }
+        own.exposes(node, end);
+        if let Some(known_from) = known_from {
+            own.leads_without_epochs(log, node, known_from);
         }
     }
 }
@@ -93,19 +123,26 @@ impl Replica {
     }
 }
 
-impl Partition {
+impl RewrittenLog {
     /// A restarted broker leads in `epoch`, with a log that ends at `from`.
-    fn resumes(&mut self, node: NodeId, epoch: LeaderEpoch, from: Offset, excuse: &'static Excuse) {
-        let Some(own) = self.replica(node).filter(|it| it.lacks_lost_records()) else { return };
-        let has_led = self.leaderships.iter().any(|it| (it.node, it.epoch) == (node, epoch))
-            || self.restarts.unregistered.get(&(node, epoch)).is_some_and(|end| from < *end);
-        let others = || self.replicas.iter().filter(|it| it.node != node);
+    fn resumes(
+        &mut self,
+        log: &Partition,
+        node: NodeId,
+        epoch: LeaderEpoch,
+        from: Offset,
+        excuse: &'static Excuse,
+    ) {
+        let Some(own) = log.replica(node).filter(|it| it.lacks_lost_records()) else { return };
+        let has_led = log.leaderships.iter().any(|it| (it.node, it.epoch) == (node, epoch))
+            || self.unregistered.get(&(node, epoch)).is_some_and(|end| from < *end);
+        let others = || log.replicas.iter().filter(|it| it.node != node);
         let ends = others().filter(|it| it.epoch <= epoch).map(|it| it.end);
-        let to = ends.chain(own.lost_to).fold(self.committed_log.end, Offset::max);
+        let to = ends.chain(own.lost_to).fold(log.committed_log.end, Offset::max);
         let was_copied = others().any(|it| it.end > from);
         let is_known = |it: &Rewrite| it.epoch == epoch && it.offsets.start <= from && to <= it.offsets.end;
-        if has_led && from < to && !self.restarts.rewrites.iter().any(is_known) {
-            self.restarts.rewrites.push(Rewrite {
+        if has_led && from < to && !self.rewrites.iter().any(is_known) {
+            self.rewrites.push(Rewrite {
                 excuse,
                 epoch,
                 offsets: from..to,
@@ -116,11 +153,10 @@ impl Partition {
         }
     }
 
-    /// If the new leader has lost its epochs, it cannot tell followers where their logs depart from its own.
-    fn leads_without_epochs(&mut self, leader: NodeId) {
-        let Some(&(_, known_from)) = self.lost_epochs.iter().rfind(|it| it.0 == leader) else { return };
-        let unnoticed = self.replicas.iter().filter(|it| it.node != leader).filter_map(|follower| {
-            let first = follower.departs(&self.committed_log).filter(|it| it.base < known_from)?;
+    /// If the new leader has lost its epochs before `known_from`, it cannot tell followers where their logs depart from its own.
+    fn leads_without_epochs(&mut self, log: &Partition, leader: NodeId, known_from: Offset) {
+        let unnoticed = log.replicas.iter().filter(|it| it.node != leader).filter_map(|follower| {
+            let first = follower.departs(&log.committed_log).filter(|it| it.base < known_from)?;
             let offsets = first.base..follower.end.min(known_from);
             Some(Rewrite {
                 excuse: &misread_epochs::EXCUSE,
@@ -131,62 +167,47 @@ impl Partition {
                 catching_up: Vec::new(),
             })
         });
-        let before = self.restarts.rewrites.len();
-        self.restarts.rewrites.extend(unnoticed);
-        self.restarts.has_needed_lost_epochs |= self.restarts.rewrites.len() > before;
+        let before = self.rewrites.len();
+        self.rewrites.extend(unnoticed);
+        self.has_needed_lost_epochs |= self.rewrites.len() > before;
     }
 
     /// A replica that has diverged stays in the ISR while it truncates, and then lacks the committed records.
-    fn truncates_rewritten(&mut self, node: NodeId, to: Offset) {
-        if let Some(at) = self.diverges_at(node) {
-            self.restarts.rewrites[at].catching_up.push((node, self.high_watermark));
+    fn truncates_rewritten(&mut self, log: &Partition, node: NodeId, to: Offset) {
+        if let Some(at) = self.diverges_at(log, node) {
+            self.rewrites[at].catching_up.push((node, log.high_watermark));
         }
-        self.restarts.rewrites.retain(|it| it.unread_on != Some(node) || it.offsets.start < to);
+        self.rewrites.retain(|it| it.unread_on != Some(node) || it.offsets.start < to);
     }
 
     /// The records of `node` below `end` may be read from now on.
     fn exposes(&mut self, node: NodeId, end: Offset) {
-        for it in self.restarts.rewrites.iter_mut().filter(|it| it.offsets.start < end) {
+        for it in self.rewrites.iter_mut().filter(|it| it.offsets.start < end) {
             it.unread_on.take_if(|it| *it == node);
             it.catching_up.retain(|(other, committed)| *other != node || end < *committed);
         }
     }
 
-    /// Whether such a leader had a follower with other records.
-    pub(crate) fn has_needed_lost_epochs(&self) -> bool {
-        self.restarts.has_needed_lost_epochs
-    }
-
     /// The rewrite because of which the replica on `node` differs from the committed log, or still has to copy it again.
-    fn divergence(&self, node: NodeId) -> Option<&Rewrite> {
-        let end = self.replica(node)?.end;
+    fn divergence(&self, log: &Partition, node: NodeId) -> Option<&Rewrite> {
+        let end = log.replica(node)?.end;
         let lacks = |it: &&Rewrite| it.catching_up.iter().any(|it| it.0 == node && end < it.1);
-        let rewrites = &self.restarts.rewrites;
-        self.diverges_at(node).map(|at| &rewrites[at]).or_else(|| rewrites.iter().find(lacks))
+        let rewrites = &self.rewrites;
+        self.diverges_at(log, node).map(|at| &rewrites[at]).or_else(|| rewrites.iter().find(lacks))
     }
 
     /// The index of the rewrite at which the replica on `node` differs from the committed log, or may do so.
-    fn diverges_at(&self, node: NodeId) -> Option<usize> {
-        self.restarts.rewrites.iter().position(|Rewrite { offsets, .. }| {
-            self.replica(node).is_some_and(|replica| match replica.departs(&self.committed_log) {
+    fn diverges_at(&self, log: &Partition, node: NodeId) -> Option<usize> {
+        self.rewrites.iter().position(|Rewrite { offsets, .. }| {
+            log.replica(node).is_some_and(|replica| match replica.departs(&log.committed_log) {
                 Some(first) => first.base < offsets.end && first.end > offsets.start,
                 None => replica.opaque && replica.agreed < offsets.end,
             })
         })
     }
+}
 
-    /// The excuse of a loss that such a restart has caused.
-    pub(super) fn restart_behind(&self, loss: &CommittedLoss) -> Option<&'static Excuse> {
-        self.restarts.leaders.iter().find(|it| (it.0, it.1) == (loss.by.at, loss.by.node)).map(|it| it.2)
-    }
-
-    /// Whether a coordinator or a leader may have built its state from other records than the committed ones. This lasts if
-    /// replicas have differed, because the judge cannot compare compacted batches.
-    pub(super) fn may_have_two_histories(&self) -> bool {
-        let differs = || self.replicas.iter().any(|it| self.divergence(it.node).is_some());
-        self.restarts.rewrites.iter().any(|it| it.was_copied || differs())
-    }
-
+impl Partition {
     /// Whether one batch of the leader has the records at `first` and at `last`.
     fn has_in_one_batch(&self, first: Offset, last: Offset) -> bool {
         let leader = self.truth.as_ref().and_then(|state| self.replica(state.leader?));
@@ -197,8 +218,37 @@ impl Partition {
 }
 
 impl Scene<'_> {
+    fn has_rewritten(&self, partition: &Partition, fits: impl FnOnce(&RewrittenLog) -> bool) -> bool {
+        self.state::<Rewrites>().0.get(&partition.id).is_some_and(fits)
+    }
+
+    /// Whether a leader that has lost its epochs had a follower with other records.
+    pub(crate) fn has_needed_lost_epochs(&self) -> bool {
+        self.state::<Rewrites>().0.values().any(|it| it.has_needed_lost_epochs)
+    }
+
+    /// The excuse of a loss that such a restart has caused.
+    pub(super) fn restart_behind(
+        &self,
+        partition: &Partition,
+        loss: &CommittedLoss,
+    ) -> Option<&'static Excuse> {
+        let state = self.state::<Rewrites>();
+        let leaders = &state.0.get(&partition.id)?.leaders;
+        leaders.iter().find(|it| (it.0, it.1) == (loss.by.at, loss.by.node)).map(|it| it.2)
+    }
+
+    /// Whether a coordinator or a leader may have built its state from other records than the committed ones. This lasts if
+    /// replicas have differed, because the judge cannot compare compacted batches.
+    pub(super) fn may_have_two_histories(&self, log: &Partition) -> bool {
+        self.has_rewritten(log, |own| {
+            let differs = || log.replicas.iter().any(|it| own.divergence(log, it.node).is_some());
+            own.rewrites.iter().any(|it| it.was_copied || differs())
+        })
+    }
+
     fn grants_rewrite(&self, partition: &Partition, fits: impl Fn(&Rewrite) -> bool) -> bool {
-        partition.restarts.rewrites.iter().any(|it| self.grants(it.excuse, fits(it)))
+        self.has_rewritten(partition, |own| own.rewrites.iter().any(|it| self.grants(it.excuse, fits(it))))
     }
 
     /// Whether this leader epoch may have two records at `offset`.
@@ -213,12 +263,16 @@ impl Scene<'_> {
 
     /// Whether the replica on `node` first differs from the committed log at a rewritten offset.
     pub(crate) fn has_diverged(&self, partition: &Partition, node: NodeId) -> bool {
-        partition.divergence(node).is_some_and(|it| self.grants(it.excuse, true))
+        self.has_rewritten(partition, |own| {
+            own.divergence(partition, node).is_some_and(|it| self.grants(it.excuse, true))
+        })
     }
 
     /// Whether a replica did so when it began to lead, at `since` or later. Its log has taken the place of the committed one.
     pub(crate) fn has_led_diverged(&self, partition: &Partition, since: Instant) -> bool {
-        partition.restarts.leaders.iter().any(|(at, _, excuse)| self.grants(excuse, *at >= since))
+        self.has_rewritten(partition, |own| {
+            own.leaders.iter().any(|(at, _, excuse)| self.grants(excuse, *at >= since))
+        })
     }
 
     /// Whether the follower on `node` cannot append the leader's next batch, because its own log ends inside it.

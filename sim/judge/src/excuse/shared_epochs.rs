@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::transactions::TransactionState,
     units::{NodeId, ProducerEpoch, ProducerId, TransactionalId},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
+    scene::Scene,
+    setup::JudgeSetup,
     state::{CoordinatedTransactions, Lookup},
     transactions::decision,
 };
@@ -30,16 +32,23 @@ pub(super) const EXCUSE: Excuse = Excuse {
 /// and its epoch stays. If the first producer still asks for the end of its own transaction, the coordinator takes that
 /// for a retry, and answers with the epoch of the successor.
 #[derive(Default)]
-pub struct SharedEpochs {
+pub(super) struct SharedEpochs {
     /// The first client that had each producer epoch, and whether a transaction has ended without raising that epoch.
     holders: Lookup<(ProducerId, ProducerEpoch), (NodeId, bool)>,
     /// The transactional ids to which this has happened.
     pub(super) ids: BTreeSet<TransactionalId>,
 }
 
-impl SharedEpochs {
-    /// Processes an event, before the judge applies it.
-    pub(crate) fn hear(&mut self, node: NodeId, known: &CoordinatedTransactions, event: &Event) {
+impl ExcuseState for SharedEpochs {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            before: &[EventKind::TransactionStateChanged, EventKind::ProducerEpochRaised],
+            ..Hooks::default()
+        }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
+        let (node, known) = (scene.node, &scene.cluster.transactions);
         match event {
             Event::TransactionStateChanged { transactional_id, state, producer, epoch, .. } => {
                 if decision(*state).is_some()

@@ -3,14 +3,15 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use trial_model::{
-    event::{Event, ReplicaRole},
+    event::{Event, EventKind, ReplicaRole},
     protocol::transactions::TransactionState,
     units::{NodeId, Offset, ProducerId, TopicPartition, TransactionalId},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
     scene::Scene,
+    setup::JudgeSetup,
     state::{Cluster, Partition},
 };
 
@@ -26,7 +27,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// The markers that were due while their coordinators knew no leader.
 #[derive(Default)]
-pub(crate) struct SkippedMarkers {
+pub(super) struct SkippedMarkers {
     /// The offsets of the metadata log at which partitions had no leader.
     leaderless: Vec<(TopicPartition, Range<Offset>)>,
     /// The offset of the newest election. Every controller reports it.
@@ -36,27 +37,27 @@ pub(crate) struct SkippedMarkers {
     pub(super) restoring: BTreeMap<(NodeId, TopicPartition), (TopicPartition, Offset)>,
 }
 
-#[derive(PartialEq)]
-struct Skipped {
-    id: TransactionalId,
-    producer: ProducerId,
-    partition: TopicPartition,
-    /// Whether the transaction is known to have ended. A new coordinator may find a decision that no event has told.
-    is_decided: bool,
-}
-
-impl Skipped {
-    /// Whether its transaction may be the first open one, and keep the last stable offset below `end`.
-    fn holds_readers_up(&self, partition: &Partition, end: Offset) -> bool {
-        let log = &partition.transactions;
-        log.may_be_open(self.producer, end) && log.first_open().is_none_or(|first| first.0 == self.producer)
+impl ExcuseState for SkippedMarkers {
+    fn hears(setup: &JudgeSetup) -> Hooks {
+        if setup.has_zookeeper() {
+            return Hooks::default();
+        }
+        Hooks {
+            after: &[
+                EventKind::LeaderElected,
+                EventKind::TransactionStateChanged,
+                EventKind::MetadataApplied,
+                EventKind::TransactionsLoaded,
+                EventKind::StoreRestoring,
+                EventKind::StoreRestored,
+                EventKind::StoreClosed,
+            ],
+            ..Hooks::default()
+        }
     }
-}
 
-impl SkippedMarkers {
-    /// Processes an event, after the judge has applied it.
-    #[inline]
-    pub(crate) fn hear(&mut self, cluster: &Cluster, node: NodeId, event: &Event) {
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        let Scene { node, cluster, .. } = scene;
         match event {
             Event::LeaderElected { partition, state, at, .. } if *at > self.newest => {
                 self.newest = *at;
@@ -83,7 +84,26 @@ impl SkippedMarkers {
             _ => {}
         }
     }
+}
 
+#[derive(PartialEq)]
+struct Skipped {
+    id: TransactionalId,
+    producer: ProducerId,
+    partition: TopicPartition,
+    /// Whether the transaction is known to have ended. A new coordinator may find a decision that no event has told.
+    is_decided: bool,
+}
+
+impl Skipped {
+    /// Whether its transaction may be the first open one, and keep the last stable offset below `end`.
+    fn holds_readers_up(&self, partition: &Partition, end: Offset) -> bool {
+        let log = &partition.transactions;
+        log.may_be_open(self.producer, end) && log.first_open().is_none_or(|first| first.0 == self.producer)
+    }
+}
+
+impl SkippedMarkers {
     fn look_at(&mut self, cluster: &Cluster, node: NodeId) {
         let Some(applied) = cluster.process(node).and_then(|it| it.applied.before()) else { return };
         let leaderless: Vec<TopicPartition> =
@@ -123,14 +143,16 @@ impl Scene<'_> {
     /// Without an id, any marker.
     pub(super) fn has_skipped_marker(&self, partition: &Partition, id: Option<&TransactionalId>) -> bool {
         let is_open = |it: &Skipped| it.holds_readers_up(partition, Offset(u64::MAX));
-        let mut here = self.history.skipped_markers.skipped.iter().filter(|it| it.partition == partition.id);
+        let state = self.state::<SkippedMarkers>();
+        let mut here = state.skipped.iter().filter(|it| it.partition == partition.id);
         let is_skipped = here.any(|it| id.is_none_or(|id| *id == it.id) || is_open(it));
         self.grants(&EXCUSE, is_skipped && !self.setup.has_zookeeper())
     }
 
     /// Whether a skipped marker keeps the last stable offset of `log` below `end`.
     pub(super) fn waits_for_skipped_marker(&self, log: &Partition, end: Offset) -> bool {
-        let mut skipped = self.history.skipped_markers.skipped.iter();
+        let state = self.state::<SkippedMarkers>();
+        let mut skipped = state.skipped.iter();
         self.grants(&EXCUSE, skipped.any(|it| it.partition == log.id && it.holds_readers_up(log, end)))
     }
 }

@@ -2,7 +2,10 @@
 
 use trial_model::units::NodeId;
 
-use super::{late_eligible_leaders, removed_replicas};
+use super::{
+    late_eligible_leaders::{self, WithoutLastLeader},
+    removed_replicas::{self, Removals},
+};
 use crate::judge::{history::SendOutcome, scene::Scene, state::Partition};
 
 impl Scene<'_> {
@@ -11,7 +14,7 @@ impl Scene<'_> {
         let lacks_isr =
             || partition.truth.as_ref().is_some_and(|it| it.isr.len() < partition.needed_insync());
         !partition.deleted
-            && (self.grants(&removed_replicas::EXCUSE, partition.waits_for_removed_replica())
+            && (self.grants(&removed_replicas::EXCUSE, self.waits_for_removed_replica(partition))
                 || self.grants(&late_eligible_leaders::EXCUSE, self.has_lost_last_candidate(partition))
                 || self.waits_for_shut_out(partition.id)
                 || self.is_stranded_by_damage(partition)
@@ -52,8 +55,8 @@ impl Scene<'_> {
     /// Every client asks often, and a cluster may have thousands of partitions.
     fn may_have_stranded_partitions(&self) -> bool {
         self.is_over()
-            || self.history.has_removed_replicas
-            || !self.history.without_last_leader.is_empty()
+            || self.state::<Removals>().has_any
+            || !self.state::<WithoutLastLeader>().0.is_empty()
             || self.cluster.brokers().any(|(_, broker)| broker.is_shut_out())
     }
 }

@@ -3,14 +3,18 @@
 use std::time::Duration;
 
 use trial_model::{
-    event::QuotaUse,
+    event::{Event, EventKind},
     protocol::{ApiKey, quotas::QuotaKind},
     time::Instant,
     units::NodeId,
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, setup::ClientInfo, state::Lookup};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    scene::Scene,
+    setup::{ClientInfo, JudgeSetup},
+    state::Lookup,
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "throttled_clients",
@@ -36,34 +40,26 @@ pub(super) const WAITED_FOR: [&str; 5] = [
 ];
 
 /// When the last throttle time of each client ends.
-#[derive(Clone, Debug, Default)]
-pub struct ThrottledClients {
+#[derive(Default)]
+pub(super) struct ThrottledClients {
     until: Lookup<NodeId, Instant>,
     /// The same for all clients that were throttled while they wrote or read records.
     records_until: Option<Instant>,
-    /// Whether the run has ended.
-    pub(crate) is_over: bool,
 }
 
-impl ThrottledClients {
-    /// A broker throttles a client until then.
-    pub(crate) fn note(&mut self, of: &QuotaUse, until: Instant) {
+impl ExcuseState for ThrottledClients {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks { after: &[EventKind::ClientThrottled], ..Hooks::default() }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
+        let Event::ClientThrottled { of, time } = event else { return };
+        let until = scene.at + *time;
         let known = self.until.entry(of.client).or_default();
         *known = until.max(*known);
         if of.api == ApiKey::Produce || of.quota == QuotaKind::ConsumerByteRate {
             self.records_until = self.records_until.max(Some(until));
         }
-    }
-
-    /// Whether any client is throttled, or has just been.
-    pub(crate) fn any_at(&self, at: Instant) -> bool {
-        self.until.values().any(|until| at < *until + AFTERWARDS)
-    }
-
-    /// Whether records were held back until just now. No check waits for those with `acks=0`, or for the commit of the last
-    /// ones that were read.
-    pub(crate) fn may_hold_records(&self, at: Instant) -> bool {
-        self.records_until.is_some_and(|until| at < until + AFTERWARDS)
     }
 }
 
@@ -76,7 +72,7 @@ impl Scene<'_> {
 
     /// Whether `check` excuses a client because it or another member of its group is throttled, or has just been.
     pub(crate) fn excuses_throttled(&self, check: &str, client: NodeId) -> bool {
-        let throttled = &self.cluster.throttled;
+        let throttled = self.state::<ThrottledClients>();
         if throttled.until.is_empty()
             || self.setup.demands(check)
             || WAITED_FOR.contains(&check) && !self.is_over()
@@ -89,5 +85,16 @@ impl Scene<'_> {
         let of_group = |other: NodeId| group(client).is_some() && group(other) == group(client);
         let waits = |it: &ClientInfo| waits(it.node) && (it.node == client || of_group(it.node));
         self.grants(&EXCUSE, self.setup.clients.iter().any(waits))
+    }
+
+    /// Whether any client is throttled, or has just been.
+    pub(crate) fn has_throttled_clients(&self) -> bool {
+        self.state::<ThrottledClients>().until.values().any(|until| self.at < *until + AFTERWARDS)
+    }
+
+    /// Whether records were held back until just now. No check waits for those with `acks=0`, or for the commit of the last
+    /// ones that were read.
+    pub(crate) fn may_hold_records(&self) -> bool {
+        self.state::<ThrottledClients>().records_until.is_some_and(|until| self.at < until + AFTERWARDS)
     }
 }

@@ -3,14 +3,16 @@
 use std::time::Duration;
 
 use trial_model::{
+    event::{Event, EventKind},
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
-use crate::judge::state::Cluster;
-use crate::judge::state::Lookup;
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::{
+    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup},
+    trace::world_event::Phase,
+};
 
 pub(crate) const EXCUSE: Excuse = Excuse {
     name: "throttled_replicas",
@@ -27,46 +29,68 @@ const WINDOWS: Duration = Duration::from_secs(11);
 /// How long a replica may need for a whole log: half of the usual settle phase.
 const COPY: Duration = Duration::from_secs(30);
 
-impl Cluster {
-    /// A replica waits for the quota of replication.
-    pub(crate) fn holds_back(&mut self, now: Instant, id: TopicPartition, reader: NodeId) {
-        self.slow_until.insert(id, now + WINDOWS);
-        let leader = self.partition(id).and_then(|it| it.replica(it.truth.as_ref()?.leader?));
-        let end = leader.map_or(Offset::ZERO, |it| it.end);
-        self.held_back.insert((reader, id), end);
-    }
+/// The partitions that are copied slowly.
+#[derive(Default)]
+pub(super) struct SlowMoves {
+    /// Until when the quota of replication may hold each partition back.
+    slow_until: Lookup<TopicPartition, Instant>,
+    /// For each replica that has waited for that quota: where its leader's log ended then.
+    held_back: Lookup<(NodeId, TopicPartition), Offset>,
+    /// Until when each partition may be copied that has begun to move after the faults.
+    moving_until: Lookup<TopicPartition, Instant>,
+}
 
-    /// A replica appends a batch. Until it has the records that the quota has held back, the quota is why it lags.
-    pub(crate) fn copies_backlog(&mut self, now: Instant, node: NodeId, id: TopicPartition, base: Offset) {
-        if !self.held_back.is_empty() && self.held_back.get(&(node, id)).is_some_and(|end| base < *end) {
-            self.slow_until.insert(id, now + WINDOWS);
+impl ExcuseState for SlowMoves {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[EventKind::ReplicaThrottled, EventKind::Appended, EventKind::ReplicasMoved],
+            ..Hooks::default()
         }
     }
 
-    /// A partition begins to move after the faults.
-    pub(crate) fn moves_late(&mut self, now: Instant, id: TopicPartition) {
-        self.moving_until.insert(id, now + COPY);
-    }
-
-    /// Whether a replica has waited for the quota of replication shortly before `at`, or has begun to move after the faults.
-    pub(crate) fn has_slow_moves(&self, at: Instant) -> bool {
-        self.slow_until.values().chain(self.moving_until.values()).any(|until| at < *until)
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        let Scene { at: now, node, cluster, .. } = scene;
+        match *event {
+            Event::ReplicaThrottled { partition, reader } => {
+                self.slow_until.insert(partition, now + WINDOWS);
+                let leader =
+                    cluster.partition(partition).and_then(|it| it.replica(it.truth.as_ref()?.leader?));
+                self.held_back.insert((reader, partition), leader.map_or(Offset::ZERO, |it| it.end));
+            }
+            // Until the replica has the records that the quota has held back, the quota is why it lags.
+            Event::Appended { partition, base, .. }
+                if self.held_back.get(&(node, partition)).is_some_and(|end| base < *end) =>
+            {
+                self.slow_until.insert(partition, now + WINDOWS);
+            }
+            Event::ReplicasMoved { partition, ref moved, at, .. } if cluster.is_news(node, at) => {
+                let is_over = moved.adding.is_empty() && moved.removing.is_empty();
+                if !is_over && cluster.phase.0 > Phase::Chaos {
+                    self.moving_until.insert(partition, now + COPY);
+                }
+            }
+            _ => {}
+        }
     }
 }
 
 impl Scene<'_> {
     /// Whether the run has ended while this partition is copied slowly. Until then, the judge waits for it.
     pub(crate) fn is_copied_slowly(&self, id: TopicPartition) -> bool {
+        let state = self.state::<SlowMoves>();
         let lasts = |until: &Lookup<_, Instant>| until.get(&id).is_some_and(|until| self.at < *until);
-        self.grants(
-            &EXCUSE,
-            self.is_over() && (lasts(&self.cluster.slow_until) || lasts(&self.cluster.moving_until)),
-        )
+        self.grants(&EXCUSE, self.is_over() && (lasts(&state.slow_until) || lasts(&state.moving_until)))
     }
 
     /// The same for any partition.
     pub(crate) fn ends_during_moves(&self) -> bool {
-        self.grants(&EXCUSE, self.is_over() && self.cluster.has_slow_moves(self.at))
+        self.grants(&EXCUSE, self.is_over() && self.has_slow_moves())
+    }
+
+    /// Whether a replica has just waited for the quota of replication, or has begun to move after the faults.
+    pub(crate) fn has_slow_moves(&self) -> bool {
+        let state = self.state::<SlowMoves>();
+        state.slow_until.values().chain(state.moving_until.values()).any(|until| self.at < *until)
     }
 }
 

@@ -1,12 +1,19 @@
 //! On ZooKeeper, a broker that has lost records in a restart is taken for the broker that it was.
 
+use std::collections::BTreeMap;
+
 use trial_model::{
-    event::Event,
-    units::{NodeId, NodeSet},
+    event::{Event, EventKind},
+    units::{NodeId, NodeSet, TopicPartition},
 };
 
-use super::{Excuse, OnKafka};
-use crate::judge::state::{Cluster, Partition, Replica};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{
+    found::Found,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, Partition, Replica},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "trusted_restarts",
@@ -18,44 +25,79 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::NotConfirmed("it needs ZooKeeper, and Trial runs Kafka with KRaft"),
 };
 
-impl Cluster {
-    /// Takes an event of a cluster on ZooKeeper, after the judge has applied it.
-    pub(crate) fn note_trusted(&mut self, node: NodeId, event: &Event) {
+/// The replicas that have stayed in the ISR although they lost records, and whether each has led since.
+#[derive(Default)]
+pub(super) struct TrustedRestarts(Lookup<TopicPartition, BTreeMap<NodeId, bool>>);
+
+impl ExcuseState for TrustedRestarts {
+    fn hears(setup: &JudgeSetup) -> Hooks {
+        if !setup.has_zookeeper() {
+            return Hooks::default();
+        }
+        Hooks {
+            applying: &[EventKind::LeaderStarted],
+            after: &[EventKind::BrokerUnfenced, EventKind::BrokerEpochReceived, EventKind::IsrExpanded],
+            ..Hooks::default()
+        }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        if let Event::LeaderStarted { partition, .. } = *event
+            && let Some(has_led) = self.0.get_mut(&partition).and_then(|it| it.get_mut(&scene.node))
+        {
+            *has_led |=
+                scene.cluster.partition(partition).is_some_and(|it| lacks_lost_records(it, scene.node));
+        }
+    }
+
+    fn after(&mut self, scene: Scene<'_>, event: &Event) {
         let (brokers, only): (NodeSet, _) = match event {
             Event::BrokerUnfenced { broker, .. } => ([*broker].into_iter().collect(), None),
-            Event::BrokerEpochReceived { .. } => ([node].into_iter().collect(), None),
+            Event::BrokerEpochReceived { .. } => ([scene.node].into_iter().collect(), None),
             Event::IsrExpanded { partition, state, from, .. } => (state.isr.minus(from), Some(*partition)),
             _ => return,
         };
-        let serving: NodeSet = brokers.iter().filter(|broker| self.serves(*broker)).collect();
-        for partition in self.partitions.iter_mut().filter(|it| only.is_none_or(|id| id == it.id)) {
-            serving.iter().for_each(|broker| partition.note_serving(broker));
+        let serving: NodeSet = brokers.iter().filter(|broker| scene.cluster.serves(*broker)).collect();
+        for partition in scene.cluster.partitions.iter().filter(|it| only.is_none_or(|id| id == it.id)) {
+            serving.iter().for_each(|broker| self.note_serving(partition, broker));
         }
     }
 }
 
-impl Partition {
+impl TrustedRestarts {
     /// The last member of an ISR stays in it in any case. If it has lost its leadership, `lost_replicas.rs` applies.
-    fn note_serving(&mut self, node: NodeId) {
-        let (Some(state), Some(replica)) = (&self.truth, self.replica(node)) else { return };
+    fn note_serving(&mut self, partition: &Partition, node: NodeId) {
+        let (Some(state), Some(replica)) = (&partition.truth, partition.replica(node)) else { return };
         let counts = state.isr.contains(node) && (state.isr.len() > 1 || state.leader == Some(node));
         if counts && replica.lacks_lost_records() {
-            self.restarts.trusted.insert(node);
-        } else {
-            self.restarts.trusted.remove(node);
-            self.restarts.trusted_leaders.remove(node);
+            self.0.entry(partition.id).or_default().entry(node).or_default();
+        } else if let Some(trusted) = self.0.get_mut(&partition.id) {
+            trusted.remove(&node);
         }
     }
+}
 
-    /// Whether the broker `node` has stayed in the ISR, and has not got its lost records back.
-    pub(super) fn trusts_lossy(&self, node: NodeId) -> bool {
-        self.restarts.trusted.contains(node) && self.replica(node).is_some_and(Replica::lacks_lost_records)
+fn lacks_lost_records(partition: &Partition, node: NodeId) -> bool {
+    partition.replica(node).is_some_and(Replica::lacks_lost_records)
+}
+
+impl Scene<'_> {
+    /// Whether the broker `node` has stayed in the ISR although it lost records.
+    pub(super) fn trusts(&self, partition: &Partition, node: NodeId) -> bool {
+        self.state::<TrustedRestarts>().0.get(&partition.id).is_some_and(|it| it.contains_key(&node))
+    }
+
+    /// The same, if it has not got these records back.
+    pub(super) fn trusts_lossy(&self, partition: &Partition, node: NodeId) -> bool {
+        self.trusts(partition, node) && lacks_lost_records(partition, node)
     }
 
     /// Whether such a broker leads or has led. Only then can other replicas and clients notice its loss.
-    pub(super) fn trusts_lossy_leader(&self) -> bool {
-        let elected = self.truth.as_ref().and_then(|state| state.leader);
-        self.restarts.trusted_leaders.iter().chain(elected).any(|node| self.trusts_lossy(node))
+    pub(super) fn trusts_lossy_leader(&self, partition: &Partition) -> bool {
+        let elected = partition.truth.as_ref().and_then(|state| state.leader);
+        self.state::<TrustedRestarts>().0.get(&partition.id).into_iter().flatten().any(|(node, has_led)| {
+            (*has_led || elected == Some(*node)) && lacks_lost_records(partition, *node)
+        })
     }
 }
 

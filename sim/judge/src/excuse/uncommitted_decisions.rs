@@ -3,14 +3,15 @@
 //! Kafka: `TransactionStateManager.loadTransactionsForTxnTopicPartition`.
 
 use trial_model::{
-    event::{Event, ReplicaRole},
+    event::{Event, EventKind, ReplicaRole},
     protocol::transactions::{TransactionResult, TransactionState},
     units::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicPartition, TransactionalId},
 };
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::judge::{
     scene::Scene,
+    setup::JudgeSetup,
     state::{Cluster, CoordinatedTransaction},
     transactions::SentTransactions,
 };
@@ -55,14 +56,27 @@ struct Inherited {
 
 /// The decisions that coordinators may have loaded before they were committed.
 #[derive(Default)]
-pub(crate) struct UncommittedDecisions {
+pub(super) struct UncommittedDecisions {
     all: Vec<Inherited>,
 }
 
-impl UncommittedDecisions {
-    /// Processes an event, before the judge applies it.
-    #[inline]
-    pub(crate) fn hear(&mut self, cluster: &Cluster, sent: &SentTransactions, event: &Event) {
+impl ExcuseState for UncommittedDecisions {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            before: &[
+                EventKind::LeaderStarted,
+                EventKind::Appended,
+                EventKind::MarkerAppended,
+                EventKind::TransactionsLoaded,
+                EventKind::TransactionBegan,
+                EventKind::TransactionStateChanged,
+            ],
+            ..Hooks::default()
+        }
+    }
+
+    fn before(&mut self, scene: Scene<'_>, event: &Event) {
+        let (cluster, sent) = (scene.cluster, &scene.history.transactions);
         match *event {
             Event::LeaderStarted { partition, epoch, log_end, .. } => {
                 self.begins(cluster, sent, partition, epoch, log_end);
@@ -121,7 +135,9 @@ impl UncommittedDecisions {
             _ => {}
         }
     }
+}
 
+impl UncommittedDecisions {
     fn begins(
         &mut self,
         cluster: &Cluster,
@@ -160,8 +176,8 @@ impl Scene<'_> {
     /// Whether a partition has a marker or a batch by a lost decision about this id, and no coordinator has decided
     /// the same again. Without an id, about any.
     pub(super) fn has_lost_decision_of(&self, id: Option<&TransactionalId>) -> bool {
-        let mut its =
-            self.history.uncommitted_decisions.all.iter().filter(|it| id.is_none_or(|id| it.id == *id));
+        let state = self.state::<UncommittedDecisions>();
+        let mut its = state.all.iter().filter(|it| id.is_none_or(|id| it.id == *id));
         let differs =
             |it: &Inherited| it.marked.is_some() && it.marked != it.decided || !it.admitted.is_empty();
         self.grants(&EXCUSE, its.any(|it| it.is_lost && differs(it)))
@@ -170,7 +186,8 @@ impl Scene<'_> {
     /// Whether a coordinator may have confirmed AddPartitionsToTxn by a lost state, and no transaction of this id has ended
     /// since. The next coordinator rejects the batch, or EndTxn, with `INVALID_TXN_STATE`.
     pub(crate) fn may_have_lost_partition_of(&self, id: &TransactionalId) -> bool {
-        let mut its = self.history.uncommitted_decisions.all.iter().filter(|it| it.id == *id);
+        let state = self.state::<UncommittedDecisions>();
+        let mut its = state.all.iter().filter(|it| it.id == *id);
         self.grants(
             &EXCUSE,
             self.setup.old_transactions && its.any(|it| it.has_loaded && it.is_lost && it.decided.is_none()),

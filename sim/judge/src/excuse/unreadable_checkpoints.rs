@@ -2,7 +2,7 @@
 
 use trial_model::units::NodeSet;
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, ExcuseState, OnKafka};
 use crate::{judge::scene::Scene, trace::world_event::WorldEvent};
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -17,20 +17,23 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// The brokers on which a fault may have damaged a checkpoint.
 #[derive(Default)]
-pub(crate) struct DamagedCheckpoints(NodeSet);
+pub(super) struct DamagedCheckpoints(NodeSet);
 
-impl DamagedCheckpoints {
-    pub(crate) fn world(&mut self, event: &WorldEvent) {
+impl ExcuseState for DamagedCheckpoints {
+    fn after_world(&mut self, _: Scene<'_>, event: &WorldEvent) {
         if let WorldEvent::DiskDamaged { node, hit, .. } = event
             && hit.is_none_or(|(file, _)| file.to_string().contains("-checkpoint"))
         {
             self.0.insert(*node);
         }
     }
+}
 
+impl Scene<'_> {
     /// Whether the scene's node may be unable to read a checkpoint.
-    pub(crate) fn excuses(&self, scene: Scene<'_>) -> bool {
-        scene.grants(&EXCUSE, self.0.contains(scene.node))
+    pub(crate) fn has_damaged_checkpoint(&self) -> bool {
+        let state = self.state::<DamagedCheckpoints>();
+        self.grants(&EXCUSE, state.0.contains(self.node))
     }
 }
 

@@ -1,17 +1,9 @@
 //! With KRaft, a restarted coordinator leads in its old leader epoch until it has registered again.
 
-use trial_model::{
-    event::{BrokerState, Event, GroupState},
-    units::{NodeId, Offset, TopicPartition},
-};
+use trial_model::units::Offset;
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
-    findings::Finding,
-    found::Violation,
-    scene::Scene,
-    state::{Cluster, Partition},
-};
+use crate::judge::{findings::Finding, found::Violation, scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unregistered_leaders",
@@ -25,29 +17,6 @@ pub(super) const EXCUSE: Excuse = Excuse {
 
 /// The detail of a violation whose log has an older leader epoch behind the records at its offset.
 pub(crate) const EPOCHS_GO_BACK: &str = "epochs go back";
-
-impl Cluster {
-    /// Whether a restarted coordinator reports a group before its registration. No member can see that state, and the next
-    /// coordinator reports what lasts of it, except for a deletion.
-    #[inline]
-    pub(crate) fn is_unseen_group_state(&self, node: NodeId, event: &Event) -> bool {
-        match event {
-            Event::GroupStateChanged { state: GroupState::Dead, .. } => false,
-            Event::GroupStateChanged { .. } | Event::MemberReconciled { .. } => self
-                .broker(node)
-                .is_some_and(|it| it.epoch.is_none() && it.state == Some(BrokerState::Starting)),
-            _ => false,
-        }
-    }
-
-    /// Whether a broker that appends to this partition as its leader does so as an unregistered coordinator. It also
-    /// leads on after its registration, until its metadata has caught up.
-    #[inline]
-    pub(super) fn writes_unregistered(&self, node: NodeId, id: TopicPartition) -> bool {
-        self.broker(node).is_some_and(|it| it.epoch.is_none() || it.state == Some(BrokerState::Starting))
-            && self.is_internal(id.topic)
-    }
-}
 
 impl Scene<'_> {
     /// Whether a former leader has noted its epoch at the end of a shortened log, and then copied an older epoch there, or
@@ -78,7 +47,9 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{BrokerState, EPOCHS_GO_BACK, Event, Finding, Offset, Violation};
+    use trial_model::event::{BrokerState, Event};
+
+    use super::{EPOCHS_GO_BACK, Finding, Offset, Violation};
     use crate::{judge::testing::*, trace::world_event::Stop};
 
     #[test]

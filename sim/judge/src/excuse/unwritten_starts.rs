@@ -1,9 +1,14 @@
 //! The start of a share group is written only with its first acknowledgement.
 
-use trial_model::units::GroupId;
+use std::collections::BTreeSet;
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::shares::SharedLog};
+use trial_model::{
+    event::{Event, EventKind},
+    units::{GroupId, TopicPartition},
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{scene::Scene, setup::JudgeSetup, state::shares::SharedLog};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unwritten_starts",
@@ -15,10 +20,36 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/share-group-begins-twice"),
 };
 
+/// The groups and partitions of which the share coordinator knows a start.
+#[derive(Default)]
+pub(super) struct WrittenStarts(BTreeSet<(GroupId, TopicPartition)>);
+
+impl ExcuseState for WrittenStarts {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            after: &[EventKind::ShareSnapshotKept, EventKind::SharePartitionLoaded, EventKind::ShareWritten],
+            ..Hooks::default()
+        }
+    }
+
+    fn after(&mut self, _: Scene<'_>, event: &Event) {
+        let Some(key) = event.group().cloned().zip(event.partition()) else { return };
+        match event {
+            Event::ShareSnapshotKept { is_reset: true, at: None, .. }
+            | Event::SharePartitionLoaded { is_reset: true, .. } => _ = self.0.remove(&key),
+            Event::SharePartitionLoaded { .. } | Event::ShareWritten { error: None, .. } => {
+                _ = self.0.insert(key)
+            }
+            _ => {}
+        }
+    }
+}
+
 impl Scene<'_> {
     /// Whether the share coordinator knows no start of a partition that a group has begun to read.
     pub(crate) fn has_unwritten_start(&self, check: &str, group: &GroupId, log: &SharedLog) -> bool {
-        self.grants(&EXCUSE, !log.has_start && !self.setup.demands(check) && self.may_begin_late(group))
+        let has_start = self.state::<WrittenStarts>().0.contains(&(group.clone(), log.partition));
+        self.grants(&EXCUSE, !has_start && !self.setup.demands(check) && self.may_begin_late(group))
     }
 }
 

@@ -1,7 +1,13 @@
 //! A coordinator with `transaction.version` 0 meets a producer that follows version 2.
 
-use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Cluster};
+use trial_model::{
+    event::{Event, EventKind},
+    protocol::{ErrorCode, features::TRANSACTION_VERSION},
+    units::Offset,
+};
+
+use super::{Excuse, ExcuseState, Hooks, OnKafka};
+use crate::judge::{found::Found, scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unwritten_states",
@@ -13,18 +19,50 @@ pub(super) const EXCUSE: Excuse = Excuse {
     on_kafka: OnKafka::Seen("excuses/coordinator-goes-back-to-version-0"),
 };
 
-impl Cluster {
-    /// Whether a running broker has not applied the first change of `transaction.version` yet.
-    pub(crate) fn has_broker_at_first_level(&self) -> bool {
-        let changed = self.transactions.first_level_change;
-        changed.is_some_and(|at| self.brokers().any(|(_, it)| it.process.alive && it.process.applied <= at))
+/// What operators have done to `transaction.version`.
+#[derive(Default)]
+pub(super) struct UnwrittenStates {
+    /// Whether a coordinator with version 0 may have met a producer that follows version 2.
+    cannot_write: bool,
+    /// Whether an operator has ever set version 2.
+    has_set_version_2: bool,
+    /// The metadata record of the first change.
+    first_change: Option<Offset>,
+}
+
+impl ExcuseState for UnwrittenStates {
+    fn hears(_: &JudgeSetup) -> Hooks {
+        Hooks {
+            applying: &[EventKind::FeatureLevelChanged, EventKind::TransactionFailed],
+            ..Hooks::default()
+        }
+    }
+
+    fn applying(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+        match event {
+            Event::FeatureLevelChanged { feature, level, at, .. }
+                if scene.cluster.is_news(scene.node, *at) && feature == TRANSACTION_VERSION =>
+            {
+                self.has_set_version_2 |= *level >= 2;
+                self.cannot_write |=
+                    *level == 0 && (self.has_set_version_2 || !scene.setup.begins_with_old_transactions);
+                self.first_change.get_or_insert(*at);
+            }
+            // A running broker may not have applied the first change yet.
+            Event::TransactionFailed { error: ErrorCode::UnsupportedVersion, .. } => {
+                self.cannot_write |= self.first_change.is_some_and(|at| {
+                    scene.cluster.brokers().any(|(_, it)| it.process.alive && it.process.applied <= at)
+                });
+            }
+            _ => {}
+        }
     }
 }
 
 impl Scene<'_> {
     /// Whether coordinators may be unable to complete transactions.
     pub(super) fn has_unwritten_states(&self) -> bool {
-        self.grants(&EXCUSE, self.cluster.transactions.cannot_write)
+        self.grants(&EXCUSE, self.state::<UnwrittenStates>().cannot_write)
     }
 }
 

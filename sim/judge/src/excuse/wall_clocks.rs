@@ -2,7 +2,7 @@
 
 use trial_model::{event::GroupState, protocol::transactions::TransactionState, units::Offset};
 
-use super::{Excuse, OnKafka};
+use super::{Excuse, OnKafka, late_beginnings::IdleCoordinators};
 use crate::judge::{
     scene::Scene,
     state::{CoordinatedTransaction, Partition, groups::Group},
@@ -35,7 +35,8 @@ impl Scene<'_> {
     pub(crate) fn timeout_waits_for_wall_clock(&self, known: &CoordinatedTransaction) -> bool {
         let own = self.setup.clients.iter().filter_map(|client| client.transactions.as_ref());
         let timeout = own.filter(|it| it.id == known.id.to_string()).map(|it| it.timeout).max();
-        let (clocks, began) = (self.setup.patience.clocks, known.idle.map_or(known.at, |(_, began)| began));
+        let clocks = self.setup.patience.clocks;
+        let began = self.state::<IdleCoordinators>().0.get(&known.id).map_or(known.at, |idle| idle.end);
         self.grants(
             &EXCUSE,
             self.is_over()

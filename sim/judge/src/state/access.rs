@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use trial_model::{
     config::SecurityConfig,
     event::{Event, MembershipEnd},
-    protocol::ApiKey,
-    security::{Acl, AuthFailure, Operation, PatternType, Peer, Permission, Resource, ResourceType},
+    security::{Acl, Operation, PatternType, Peer, Permission, Resource, ResourceType},
     time::Instant,
     units::{NodeId, Offset},
 };
@@ -18,9 +17,6 @@ pub struct Access {
     changes: BTreeMap<Offset, (Acl, bool)>,
     /// The nodes whose present processes were refused.
     pub refused: BTreeMap<NodeId, Refused>,
-    /// Whether each server has ended a session or rejected a token as expired. Kafka's servers do not show their
-    /// handshakes, and have no entry for an accepted one.
-    pub has_rejected: BTreeMap<NodeId, bool>,
 }
 
 /// How a process was refused.
@@ -30,8 +26,6 @@ pub struct Refused {
     pub at: Instant,
     /// The rights that it lacked.
     pub lacked: BTreeSet<(Peer, Operation, Resource)>,
-    /// When it was last refused the metadata of a topic, if it has got none since.
-    pub blind_since: Option<Instant>,
     /// Whether its consumer has given up for that.
     pub has_given_up: bool,
 }
@@ -49,37 +43,19 @@ impl Access {
                 self.refused.get_mut(&node).into_iter().for_each(|it| it.has_given_up = true);
                 return false;
             }
-            Event::MetadataLearned { .. } => {
-                self.refused.get_mut(&node).into_iter().for_each(|it| it.blind_since = None);
-                return false;
-            }
             Event::AccessDenied { decision } => match decision.client {
                 Some(client) => {
                     (client, Some((decision.peer.clone(), decision.operation, decision.resource.clone())))
                 }
                 None => return false,
             },
-            Event::Authenticated { .. } => {
-                self.has_rejected.entry(node).or_default();
-                return false;
-            }
-            Event::AuthenticationFailed { server, why, .. } => {
-                self.has_rejected
-                    .extend(matches!(**why, AuthFailure::TokenExpired).then_some((*server, true)));
-                (node, None)
-            }
-            Event::SessionEnded { client, .. } => {
-                self.has_rejected.insert(node, true);
-                (*client, None)
-            }
+            Event::AuthenticationFailed { .. } => (node, None),
+            Event::SessionEnded { client, .. } => (*client, None),
             _ => return false,
         };
         let known = self.refused.entry(refused).or_default();
         known.at = now;
         known.lacked.extend(lacked);
-        if matches!(event, Event::AccessDenied { decision } if decision.api == ApiKey::Metadata) {
-            known.blind_since = Some(now);
-        }
         true
     }
 

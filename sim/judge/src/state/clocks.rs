@@ -11,8 +11,6 @@ use crate::{judge::setup::JudgeSetup, trace::world_event::WorldEvent};
 
 #[derive(Default)]
 pub struct Clocks {
-    /// How far `clock_jump` has moved each clock, in nanoseconds. Tokens expire by these clocks.
-    pub(crate) jumped: BTreeMap<NodeId, i64>,
     /// The id and the nodes of each active `clock_offset`.
     offsets: Vec<(String, Vec<NodeId>)>,
     /// When a server's clock is back at the latest time that its process has seen. Until then its timeouts may stand still.
@@ -27,10 +25,6 @@ impl Clocks {
                 let roles =
                     setup.combined.all_roles(&setup.combined.processes(&Vec::from_iter(nodes.iter())));
                 if let Some(by) = shift(&setup.clock_jumps, id) {
-                    for node in nodes.iter() {
-                        let ahead = self.jumped.entry(node).or_default();
-                        *ahead = ahead.saturating_add(by);
-                    }
                     self.shift(now, &roles, by);
                 } else if let Some(by) = shift(&setup.clock_offsets, id) {
                     self.shift(now, &roles, by);

@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::Partition;
-use crate::{judge::excuse::DamagedEpochs, scenario::damage::Damage, trace::stored::DamageDone};
+use crate::{scenario::damage::Damage, trace::stored::DamageDone};
 
 /// Records that a replica no longer has, or cannot return, because a file of its log was damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,17 +103,7 @@ impl Partition {
                     self.short_segments.push(ShortSegment { node, base, end, opened: None });
                 }
             }
-            FileKind::ProducerSnapshot(offset) if done.damage == Damage::FileMissing => {
-                self.lack_snapshot.push((node, offset))
-            }
             FileKind::LogStarts if done.damage == Damage::ByteFlipped => _ = self.damaged_starts.insert(node),
-            FileKind::LeaderEpochs if changes_a_byte => {
-                self.damaged_epochs
-                    .extend(self.replica(node).map(|it| DamagedEpochs { node, up_to: it.end }));
-            }
-            FileKind::LeaderEpochs if done.damage == Damage::FileMissing => {
-                self.lost_epochs.extend(self.replica(node).map(|it| (node, it.end)));
-            }
             _ => {}
         }
     }
@@ -188,17 +178,6 @@ impl Partition {
             self.damaged.push(DamagedRecords::missing(node, before, start, now));
         }
         self.damaged_starts.remove(node);
-    }
-
-    /// A broker has opened its log. After a clean shutdown it reads no segment if it finds no producer snapshot.
-    pub(super) fn opens_without_snapshot(&mut self, now: Instant, node: NodeId, clean: bool, end: Offset) {
-        // A clean shutdown leaves a snapshot at the log end. Only damage makes the log end before that one.
-        let is_cut = self.damaged.iter().any(|it| it.node == node && it.to > end);
-        if clean && self.lack_snapshot.iter().any(|it| it.0 == node && (it.1 >= end || is_cut)) {
-            self.forgets_producers(now, node);
-            self.may_forget_transactions = true;
-        }
-        self.lack_snapshot.retain(|it| it.0 != node);
     }
 
     /// Whether damage explains that a log which ended at `before` was recovered only up to `end`.
@@ -291,30 +270,8 @@ impl Partition {
         false
     }
 
-    /// Whether a replica has led since its files were damaged. What it has told may lack records from `written` or later.
-    pub fn has_damaged_leader(&self, written: Instant) -> bool {
-        let has_served =
-            |it: &&DamagedRecords| it.replaced.is_some() || self.has_served_since(it.node, it.since);
-        self.damaged
-            .iter()
-            .filter(has_served)
-            .any(|it| self.loads.is_empty() || self.harms_coordinator(it, written))
-    }
-
-    /// A coordinator reads its log only to load it. Afterwards, damage only matters if a follower cannot get past it.
-    fn harms_coordinator(&self, damage: &DamagedRecords, written: Instant) -> bool {
-        let elected = self.leaderships.iter().rfind(|it| it.node == damage.node).map(|it| it.at);
-        let loaded = self.loads.iter().rfind(|it| it.0 == damage.node).map(|it| it.1);
-        if loaded.is_some_and(|at| elected <= Some(at) && at < damage.since) {
-            let mut replicas = self.truth.iter().flat_map(|it| &it.replicas);
-            return damage.stops_readers
-                && replicas.any(|node| self.replica(*node).is_none_or(|it| it.end < damage.to));
-        }
-        damage.stops_readers || written <= damage.replaced.unwrap_or(damage.since)
-    }
-
     /// Whether the replica on `node` has led since then, or consumers may have read from it as a follower.
-    fn has_served_since(&self, node: NodeId, since: Instant) -> bool {
+    pub(crate) fn has_served_since(&self, node: NodeId, since: Instant) -> bool {
         let ended = |nth: usize| self.leaderships.get(nth + 1).map(|next| next.at);
         let mut led = self.leaderships.iter().enumerate().filter(|(_, led)| led.node == node);
         self.read_followers.contains(&node)

@@ -69,9 +69,6 @@ pub struct Group {
     pub settled: i32,
     /// The states of the members, if it is a modern group. Empty for a classic one.
     pub standings: Vec<ModernMember>,
-    /// Whether a coordinator that had not heard of its successor has told an old committed offset. The records from there on
-    /// may be processed again.
-    pub told_old_offset: bool,
     /// The generation in which it last became a classic group that had to rebalance.
     pub(crate) downgraded_in: Option<i32>,
     /// The progress in each partition.
@@ -89,8 +86,6 @@ pub struct Instance {
     pub member: MemberId,
     /// When it joined.
     pub at: Instant,
-    /// Whether the group was stable then. A member that replaces another one causes no rebalance there.
-    pub met_stable: bool,
 }
 
 /// The partitions that a client owns as a member.
@@ -148,26 +143,10 @@ pub struct Groups {
     moves: bool,
     /// Clients that have left their group on their own, or were refused for good.
     pub left: Vec<NodeId>,
-    /// Partitions that members gave up because of the current assignment of their group.
-    pub given_up: Vec<GivenUp>,
-    /// What members owned when they died, left or lost their partitions, until their next assignment.
-    interrupted: Vec<OwnedPartitions>,
     /// Offsets that count once the transaction of their producer is committed.
     pending: Vec<PendingOffset>,
     /// The offsets that a mirror has translated, by group and number of the partition.
     translated: BTreeSet<(GroupId, u32, Offset)>,
-}
-
-/// A partition that a member owned until a new assignment.
-#[derive(Clone, Debug)]
-pub struct GivenUp {
-    pub group: GroupId,
-    /// The generation of the assignment.
-    pub generation: i32,
-    pub partition: TopicPartition,
-    pub by: NodeId,
-    /// When it gave the partition up. If it never applied the assignment, when that was computed.
-    pub at: Instant,
 }
 
 #[derive(Clone, Debug)]
@@ -186,7 +165,7 @@ impl Groups {
         self.all.get(*self.index.get(id)?)
     }
 
-    pub(crate) fn group_mut(&mut self, id: &GroupId) -> Option<&mut Group> {
+    fn group_mut(&mut self, id: &GroupId) -> Option<&mut Group> {
         self.all.get_mut(*self.index.get(id)?)
     }
 
@@ -237,38 +216,6 @@ impl Groups {
         self.pending.retain(|pending| pending.producer != producer || !is_here(&pending.group));
     }
 
-    /// Remembers what a member had before the assignment of this generation, and does not have after it.
-    fn gives_up(
-        &mut self,
-        now: Instant,
-        node: NodeId,
-        group: &GroupId,
-        generation: i32,
-        has: &[TopicPartition],
-    ) {
-        let interrupted = self.interrupted.extract_if(.., |it| it.node == node).last();
-        let made = self.group(group).and_then(|it| it.assigned_at.get(&generation)).copied();
-        let Some(made) = made else { return };
-        let before = interrupted.as_ref().or_else(|| self.owners.iter().find(|it| it.node == node));
-        let Some(before) = before.filter(|it| it.group == *group && it.since < made) else { return };
-        self.given_up.retain(|it| it.group != *group || it.generation == generation);
-        let gone = before.partitions.iter().filter(|it| !has.contains(it));
-        let (group, by, at) = (group.clone(), node, if interrupted.is_some() { made } else { now });
-        self.given_up.extend(gone.map(|partition| GivenUp {
-            group: group.clone(),
-            generation,
-            partition: *partition,
-            by,
-            at,
-        }));
-    }
-
-    /// A member stops owning its partitions, and no assignment has told it to.
-    fn interrupt(&mut self, node: NodeId) {
-        let owned = self.owner(node).filter(|it| !it.partitions.is_empty()).cloned();
-        self.interrupted.extend(owned);
-    }
-
     /// A client owns nothing any more.
     fn disown(&mut self, node: NodeId) {
         let Some(at) = self.owner_index.remove(&node) else { return };
@@ -282,7 +229,6 @@ impl Groups {
 
     /// A process has ended. It owns nothing and coordinates nothing any more.
     pub fn stopped(&mut self, now: Instant, node: NodeId) {
-        self.interrupt(node);
         self.disown(node);
         self.left.retain(|it| *it != node);
         for hosted in self.hosted.iter_mut().filter(|it| it.node == node && it.until.is_none()) {
@@ -294,7 +240,7 @@ impl Groups {
     }
 
     /// Takes an event of an unregistered coordinator, which is not applied.
-    pub(crate) fn note_unseen(&mut self, node: NodeId, event: &Event) {
+    pub(super) fn note_unseen(&mut self, node: NodeId, event: &Event) {
         if let Event::GroupStateChanged { group, state, .. } = event
             && let Some(group) = self.group_mut(group)
         {
@@ -333,15 +279,10 @@ impl Groups {
                         name: instance.clone(),
                         member: member.clone(),
                         at: now,
-                        met_stable: group.state == GroupState::Stable,
                     });
                 }
             }
-            Event::PartitionsOwned { group, member, generation, partitions, lost } => {
-                match *lost || self.left.contains(&node) {
-                    true => self.interrupt(node),
-                    false => self.gives_up(now, node, group, *generation, partitions),
-                }
+            Event::PartitionsOwned { group, member, generation, partitions, .. } => {
                 self.disown(node);
                 if let Some(known) =
                     self.group_mut(group).filter(|it| !it.is_modern() && !partitions.is_empty())
@@ -475,6 +416,22 @@ impl Groups {
         group.standings.retain(|it| it.member != *member);
         group.standings.push(ModernMember { member: member.clone(), epoch: *epoch, held });
     }
+
+    /// Takes an event before the judge applies it, also one of an unregistered coordinator.
+    #[inline]
+    pub(super) fn note_downgrade(&mut self, event: &Event) {
+        let Event::GroupStateChanged { group, state, generation, coordinator, .. } = event else { return };
+        let Some(group) = self.group_mut(group) else { return };
+        match state {
+            GroupState::PreparingRebalance if group.is_modern() && *coordinator >= group.coordinator.1 => {
+                group.downgraded_in = Some(*generation);
+                // If the downgrade does not last, the next coordinator reports the members again.
+                group.standings.clear();
+            }
+            GroupState::Dead => group.downgraded_in = None,
+            _ => {}
+        }
+    }
 }
 
 impl Group {
@@ -509,6 +466,11 @@ impl Group {
         self.standings.iter().find(|it| it.member == *member)
     }
 
+    /// When the assignment of a generation was computed.
+    pub(crate) fn assigned_in(&self, generation: i32) -> Option<Instant> {
+        self.assigned_at.get(&generation).copied()
+    }
+
     /// When the assignment of the current generation was computed. Later changes are not part of it.
     pub fn assigned(&self) -> Instant {
         self.assigned_at.get(&self.generation).copied().unwrap_or(self.since)
@@ -533,6 +495,11 @@ impl Group {
     pub fn progress_in(&self, partition: TopicPartition) -> Option<&GroupProgress> {
         self.places.get(&partition).map(|place| &self.progress[*place as usize])
     }
+
+    /// Whether no rebalance has ended since its downgrade.
+    pub(crate) fn is_as_downgraded(&self) -> bool {
+        self.downgraded_in == Some(self.generation) && !self.is_modern()
+    }
 }
 
 /// A group without any events.
@@ -555,7 +522,6 @@ fn new_group(id: GroupId, now: Instant) -> Group {
         led: (0, now),
         settled: 0,
         standings: Vec::new(),
-        told_old_offset: false,
         downgraded_in: None,
         progress: Vec::new(),
         places: Lookup::default(),

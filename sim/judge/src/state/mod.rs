@@ -5,12 +5,14 @@
 //!
 //! - `nodes`: processes, and the registrations of brokers.
 //! - `partition`: one partition, by the controller's metadata and by its replicas' events.
+//! - `proposals`: the proposals for the ISR that leaders have forgotten.
 //! - `log`: the logs of the replicas, and the committed log.
 //! - `damage`: the records that damaged files have taken from replicas.
 //! - `quorum`: the controllers and their metadata log.
 //! - `ensemble`: ZooKeeper, and the controller on it.
 //! - `groups`: the consumer groups.
 //! - `transactions`: the transactions in the logs and at their coordinators.
+//! - `unregistered`: what a restarted coordinator does before its registration.
 //! - `topic_names`: the names of all topics, also of deleted ones.
 //! - `directories`: the log directories of brokers that have several.
 //! - `versions`: the versions of the nodes, and the features of the cluster.
@@ -33,15 +35,16 @@ mod log;
 mod nodes;
 mod partition;
 mod pods;
+mod proposals;
 mod quorum;
 mod topic_names;
 mod transactions;
+mod unregistered;
 
 use trial_model::{
     disk::Dir,
-    event::{BrokerState, Event, HaltReason, PartitionState, TruncateReason},
+    event::{BrokerState, Event, HaltReason, PartitionState, ReplicaRole, TruncateReason},
     protocol::produce::Acks,
-    protocol::{ErrorCode, features::TRANSACTION_VERSION},
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeRole, Offset, TopicId, TopicPartition},
 };
@@ -62,7 +65,6 @@ pub use self::{
     versions::Versions,
 };
 use self::{nodes::LIVES, partition::ProcessEnd, topic_names::TopicNames};
-use super::excuse::{EarlyCommits, ThrottledClients};
 pub use crate::trace::state::{Lookup, directories, versions};
 use crate::{
     judge::setup::{JudgeSetup, TopicRules},
@@ -98,21 +100,12 @@ pub struct Cluster {
     pub truth: (Offset, NodeId),
     /// When it was reported.
     pub truth_at: Instant,
-    pub(crate) early_commits: EarlyCommits,
     /// The current phase of the run, and when it began.
     pub phase: (Phase, Instant),
     /// When the stack was ready, if the scenario waits for it.
     pub stack_ready: Option<Instant>,
     /// When a process last started, ended, was paused or continued, or a fault began or ended.
     pub disturbed: Instant,
-    /// The clients that brokers have throttled.
-    pub throttled: ThrottledClients,
-    /// Until when the quota of replication may hold each partition back.
-    pub(crate) slow_until: Lookup<TopicPartition, Instant>,
-    /// For each replica that has waited for that quota: where its leader's log ended then.
-    pub(crate) held_back: Lookup<(NodeId, TopicPartition), Offset>,
-    /// Until when each partition may be copied that has begun to move after the faults.
-    pub(crate) moving_until: Lookup<TopicPartition, Instant>,
     /// The ids of the active faults. One that ends a process is over at once.
     pub faults: Vec<String>,
     /// Whether only planned operations have happened.
@@ -132,10 +125,6 @@ impl Cluster {
             nodes.map(|node| node.nth() as usize).max().unwrap_or(0)
         };
         Cluster {
-            throttled: ThrottledClients::default(),
-            slow_until: Lookup::default(),
-            held_back: Lookup::default(),
-            moving_until: Lookup::default(),
             brokers: vec![Broker::default(); most(&mut setup.brokers.iter().copied())],
             clients: vec![Process::default(); most(&mut setup.clients.iter().map(|client| client.node))],
             partitions: Vec::new(),
@@ -146,10 +135,9 @@ impl Cluster {
             groups: Groups::default(),
             directories: Directories::default(),
             versions: Versions::default(),
-            transactions: CoordinatedTransactions::new(setup),
+            transactions: CoordinatedTransactions::default(),
             truth: (Offset::ZERO, NodeId(0)),
             truth_at: Instant::ZERO,
-            early_commits: EarlyCommits::default(),
             phase: (Phase::Chaos, Instant::ZERO),
             stack_ready: None,
             disturbed: Instant::ZERO,
@@ -262,7 +250,7 @@ impl Cluster {
         self.index.get(&id).map(|at| *at as usize)
     }
 
-    pub(crate) fn partition_mut(&mut self, id: TopicPartition) -> &mut Partition {
+    fn partition_mut(&mut self, id: TopicPartition) -> &mut Partition {
         if id.is_metadata() {
             return &mut self.quorum.log;
         }
@@ -326,6 +314,25 @@ impl Cluster {
         !namesakes.is_empty() && namesakes.iter().all(|topic| self.names.is_deleted(*topic))
     }
 
+    /// The partition and its new state, if the event is the first report of a change. Ask before the event is applied.
+    pub(crate) fn new_state<'e>(
+        &self,
+        node: NodeId,
+        event: &'e Event,
+    ) -> Option<(TopicPartition, &'e PartitionState)> {
+        match event {
+            Event::LeaderElected { partition, state, at, .. }
+            | Event::IsrShrunk { partition, state, at, .. }
+            | Event::IsrExpanded { partition, state, at, .. }
+            | Event::PartitionChanged { partition, state, at, .. }
+                if self.is_news(node, *at) =>
+            {
+                Some((*partition, state))
+            }
+            _ => None,
+        }
+    }
+
     /// Whether a controller is the first to report the committed metadata record at `at`.
     pub fn is_news(&self, node: NodeId, at: Offset) -> bool {
         (node.role() == NodeRole::Controller || self.setup.has_zookeeper())
@@ -343,18 +350,29 @@ impl Cluster {
         news
     }
 
+    /// Notes what an event shows of the time before it. The judge calls this right before [`Cluster::apply`].
+    #[inline]
+    pub(crate) fn prepare(&mut self, node: NodeId, event: &Event) {
+        match *event {
+            // No event has shown that it leads.
+            Event::Appended { partition, role: ReplicaRole::Leader, base, .. }
+                if self.writes_unregistered(node, partition) =>
+            {
+                self.partition_mut(partition).begins(node, base);
+            }
+            // Other records will take these offsets. The first is the new leader's control record.
+            Event::QuorumLeaderElected { log_end, .. } if self.quorum.lacks_early_commits(log_end) => {
+                self.truth.0 = self.truth.0.min(log_end);
+            }
+            _ => {}
+        }
+    }
+
     /// Processes an event of a node.
     pub fn apply(&mut self, now: Instant, node: NodeId, event: &Event) {
         self.directories.apply(node, event);
         self.versions.apply(node, event);
         self.follow(now, node, event);
-        if let Event::CoordinatorLoaded { partition, .. }
-        | Event::TransactionsLoaded { partition, .. }
-        | Event::ShareCoordinatorLoaded { partition, .. } = event
-            && let Some(place) = self.place(*partition)
-        {
-            self.partitions[place].loads.push((node, now));
-        }
         self.calm_after(now, node, event);
         if self.setup.security.is_some() && self.access.apply(now, node, event) {
             self.calm.end();
@@ -376,43 +394,21 @@ impl Cluster {
             | Event::ShareInitializing { .. }
             | Event::ShareAcknowledged { .. }
             | Event::ShareProcessed { .. } => self.shares.apply(now, node, event),
-            Event::Truncated { partition, from, to, why, .. } => {
+            Event::Truncated { partition, to, why, .. } => {
                 // A starting node may find a snapshot that became durable right before it crashed. No event has
                 // announced that snapshot.
                 if partition.is_metadata() && *why == TruncateReason::Snapshot {
                     self.quorum.has_snapshot(node, *to);
                 }
-                let partition = self.partition_mut(*partition);
-                partition.log_event(now, node, event);
-                partition.count_truncation(node, *to);
-                if to > from {
-                    partition.forgets_producers(now, node);
-                }
+                self.partition_mut(*partition).log_event(now, node, event);
             }
-            Event::Appended { partition, base, .. } => {
-                self.copies_backlog(now, node, *partition, *base);
+            Event::Recovered { partition, start, .. } => {
                 let partition = self.partition_mut(*partition);
-                // All records were deleted, and the log starts again with a batch that begins before the log's start
-                // (KAFKA-6975).
-                if partition.replica(node).is_some_and(|replica| replica.open && *base < replica.end) {
-                    partition.forgets_producers(now, node);
-                }
-                partition.log_event(now, node, event);
-            }
-            Event::Recovered { partition, start, end, clean, damage, .. } => {
-                let partition = self.partition_mut(*partition);
-                // While a broker recovers its first segment, it deletes all producer snapshots. What it then reads does not
-                // name the producers of records before the start.
-                // If damage has shortened the log, the broker deletes the snapshots behind its end, also after a clean shutdown.
-                let is_shortened = damage.0.iter().any(|it| it.to.is_none());
-                if (!clean || is_shortened) && *start > Offset::ZERO {
-                    partition.forgets_producers(now, node);
-                }
                 partition.opens_at(now, node, *start);
-                partition.opens_without_snapshot(now, node, *clean, *end);
                 partition.log_event(now, node, event);
             }
-            Event::Written { partition, .. }
+            Event::Appended { partition, .. }
+            | Event::Written { partition, .. }
             | Event::Flushed { partition, .. }
             | Event::HighWatermarkAdopted { partition, .. }
             | Event::HighWatermarkRestored { partition, .. }
@@ -499,10 +495,9 @@ impl Cluster {
             | Event::BrokerUnfenced { .. }
             | Event::BrokerUnregistered { .. }
             | Event::BrokerLeaving { .. } => self.registration(now, node, event),
-            Event::ReplicaThrottled { partition, reader } => self.holds_back(now, *partition, *reader),
-            Event::ClientThrottled { of, time } => self.throttled.note(of, now + *time),
             Event::ProducerIdsAllocated { at, .. }
             | Event::QuotaChanged { at, .. }
+            | Event::FeatureLevelChanged { at, .. }
             | Event::SettingChanged { at, .. }
             | Event::DirectoryAssigned { at, .. }
             | Event::DirectoriesOnline { at, .. } => {
@@ -510,30 +505,9 @@ impl Cluster {
             }
             Event::ReplicasMoved { partition, moved, at, .. } if self.news(now, node, *at) => {
                 let is_over = moved.adding.is_empty() && moved.removing.is_empty();
-                if !is_over && self.phase.0 > Phase::Chaos {
-                    self.moves_late(now, *partition);
-                }
-                let partition = self.partition_mut(*partition);
-                partition.unmet = None;
-                if is_over {
-                    partition.compare_with_request(&moved.replicas);
-                    partition.ends_move_with(&moved.replicas);
-                }
-                partition.moving = (!is_over).then(|| moved.clone());
+                self.partition_mut(*partition).moving = (!is_over).then(|| moved.clone());
             }
-            Event::MoveReplaced { partition, asked } => {
-                self.partition_mut(*partition).asked = Some(asked.clone())
-            }
-            Event::FeatureLevelChanged { feature, level, at, .. }
-                if self.news(now, node, *at) && feature == TRANSACTION_VERSION =>
-            {
-                self.transactions.has_had_version_2 |= *level >= 2;
-                self.transactions.cannot_write |= *level == 0 && self.transactions.has_had_version_2;
-                self.transactions.first_level_change.get_or_insert(*at);
-            }
-            Event::TransactionFailed { error: ErrorCode::UnsupportedVersion, .. } => {
-                self.transactions.cannot_write |= self.has_broker_at_first_level();
-            }
+            Event::MoveReplaced { partition, .. } => _ = self.partition_mut(*partition),
             Event::LogsLoading { .. }
             | Event::PodUnhealthy { .. }
             | Event::PodKilled { .. }
@@ -745,7 +719,6 @@ impl Cluster {
             }
             WorldEvent::NodeStopped { node, how, lost_disk } => {
                 self.stopped(now, *node, *how, *lost_disk);
-                self.note_unflushed_commits(*node, *lost_disk);
             }
             WorldEvent::Paused { node } | WorldEvent::Resumed { node } => {
                 let paused = matches!(event, WorldEvent::Paused { .. });

@@ -10,12 +10,10 @@ use trial_model::{
 use super::{
     damage::{DamagedRecords, ShortSegment},
     log::{CommittedLog, DiskLoss, LoggedBatch, Replica, commit, give_up},
+    proposals::ForgottenFollower,
     transactions::LoggedTransactions,
 };
-use crate::judge::{
-    excuse::{DamagedEpochs, ForgottenFollower, RemovedReplicas, UnheededRestarts},
-    setup::TopicRules,
-};
+use crate::judge::setup::TopicRules;
 
 /// An election of a partition leader, according to the controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,16 +69,12 @@ pub struct CommittedLoss {
     pub unclean: bool,
     /// Whether the election was acceptable, because no replica was known to have all records.
     pub excused: bool,
-    /// Whether it is excused only because the former leader did not know of a raised `min.insync.replicas`.
-    pub by_old_minimum: bool,
-    /// Whether it is excused only because a file of the new leader was damaged.
+    /// Whether the election was not acceptable in that way, and a file of the new leader was damaged.
     pub by_damage: bool,
     /// The replicas that were lossy at that time.
     pub lossy: LossyReplicas,
     /// How the new leader had lost the records, if its disk lost them.
     pub lacks: Option<DiskLoss>,
-    /// The former leader, if it had committed the records by positions of followers from an earlier epoch.
-    pub miscounted_by: Option<NodeId>,
     /// The former leader, if it had forgotten its proposal to add the new leader to the ISR.
     pub forgotten_by: Option<NodeId>,
     /// An earlier leader that has not heard of the election may go on committing records. These are lost as well. This
@@ -125,6 +119,29 @@ pub(super) struct ProcessEnd {
     pub(super) lost_disk: bool,
 }
 
+/// What a partition's ELR has of brokers whose replicas were deleted.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RemovedReplicas {
+    /// The members of the ELR whose replicas were removed, even if they have a new one.
+    pub(crate) eligible: NodeSet,
+    /// All brokers that have ever had a replica.
+    pub(crate) were_replicas: NodeSet,
+    /// The last such member that was elected.
+    pub(crate) elected: Option<NodeId>,
+}
+
+impl RemovedReplicas {
+    /// Takes the next state of the partition. Returns whether it elects a broker whose replica was deleted.
+    fn apply(&mut self, state: &PartitionState) -> bool {
+        let elected = state.leader.filter(|leader| self.eligible.contains(*leader));
+        let is_removed = |node: &NodeId| self.eligible.contains(*node) || !state.replicas.contains(node);
+        self.eligible = state.elr.iter().filter(is_removed).collect();
+        self.were_replicas = self.were_replicas.iter().chain(state.replicas.iter().copied()).collect();
+        self.elected = elected.or(self.elected);
+        elected.is_some()
+    }
+}
+
 /// One partition.
 #[derive(Clone, Debug)]
 pub struct Partition {
@@ -144,10 +161,6 @@ pub struct Partition {
     pub created_at: Instant,
     /// The reassignment that is under way.
     pub moving: Option<Box<MovedReplicas>>,
-    /// The replicas of the last request that has replaced that reassignment.
-    pub(crate) asked: Option<NodeSet>,
-    /// The same, if the reassignment has ended without some of them, and no other has followed.
-    pub(crate) unmet: Option<NodeSet>,
     /// The members of the ELR whose replicas were deleted.
     pub(crate) removed: RemovedReplicas,
     /// The newest elections, oldest first.
@@ -171,15 +184,8 @@ pub struct Partition {
     late_leaders: Vec<CommittedLoss>,
     /// Whether an unclean leader was elected because of `is_exhausted`, and no leader has begun since.
     pub excused: bool,
-    /// Whether the leader has just committed records that members of the ELR lack, because it did not know yet that
-    /// `min.insync.replicas` was raised. Brokers learn settings and the ISR on different ways, in Kafka, too.
-    pub has_old_minimum: bool,
-    /// The last leadership whose broker did not know that another one had led, and the epoch in which it had led before.
-    pub missed_a_leader: Option<(Leadership, LeaderEpoch)>,
-    /// Whether that leader has committed the newest records by positions of followers from that earlier epoch.
-    pub has_old_positions: bool,
     /// The followers whose leader has forgotten that it has proposed them for the ISR.
-    pub forgotten: Vec<ForgottenFollower>,
+    pub(super) forgotten: Vec<ForgottenFollower>,
     /// Whether the controllers have elected a leader uncleanly, and no leader has begun since. What the elected leader
     /// lacks is already given up.
     pub conceded: bool,
@@ -193,34 +199,10 @@ pub struct Partition {
     pub lossy_restarts: u32,
     /// How often the disk of a replica was replaced by an empty one.
     pub lost_disks: u32,
-    /// How many copies of committed records are missing because a reassignment was cancelled.
-    pub dropped_copies: usize,
-    /// When a replica first skipped records that were deleted, or recovered a log that begins behind them. It does not know
-    /// the producers of these records. If it leads one day, it accepts a retry of them as new records.
-    pub forgetful_since: Option<Instant>,
-    /// The same for each such replica.
-    pub(crate) forgetful: Vec<(NodeId, Instant)>,
     /// The transactions in the committed log.
     pub transactions: LoggedTransactions,
-    /// Whether a replica was away while compaction removed the marker of a transaction. There the transaction is still
-    /// open, or its records belong to the next transaction of the producer.
-    pub lacks_marker: bool,
     /// The brokers that consumers have chosen to read from as followers (KIP-392).
     pub read_followers: Vec<NodeId>,
-    /// When coordinators have finished loading this log, and on which brokers.
-    pub loads: Vec<(NodeId, Instant)>,
-    /// The brokers from which a producer snapshot was removed since they last opened this log, each with its offset.
-    pub lack_snapshot: Vec<(NodeId, Offset)>,
-    /// The replicas in whose `leader-epoch-checkpoint` a byte was changed.
-    pub(crate) damaged_epochs: Vec<DamagedEpochs>,
-    /// The replicas that have lost that file, each with its log end then.
-    pub lost_epochs: Vec<(NodeId, Offset)>,
-    /// Since then, the offset to which each replica has last truncated, and how often in a row.
-    pub(crate) truncations: Vec<(NodeId, Offset, u32)>,
-    /// Whether one of them had shut down cleanly. It may take its log for one without producers and transactions.
-    pub may_forget_transactions: bool,
-    /// What restarts have done that the controller has not heeded.
-    pub(crate) restarts: UnheededRestarts,
     /// The brokers in whose `log-start-offset-checkpoint` a bit has flipped since they last opened this log.
     pub(crate) damaged_starts: NodeSet,
     /// The records that damaged files have taken from replicas.
@@ -241,8 +223,6 @@ impl Partition {
             truth_since: Instant::ZERO,
             created_at: Instant::FOREVER,
             moving: None,
-            asked: None,
-            unmet: None,
             removed: RemovedReplicas::default(),
             elected: Vec::new(),
             replicas: Vec::new(),
@@ -253,9 +233,6 @@ impl Partition {
             regime_losses: Vec::new(),
             late_leaders: Vec::new(),
             excused: false,
-            has_old_minimum: false,
-            missed_a_leader: None,
-            has_old_positions: false,
             forgotten: Vec::new(),
             conceded: false,
             losses: Vec::new(),
@@ -263,19 +240,8 @@ impl Partition {
             grown: Vec::new(),
             lossy_restarts: 0,
             lost_disks: 0,
-            dropped_copies: 0,
-            forgetful_since: None,
-            forgetful: Vec::new(),
             transactions: LoggedTransactions::default(),
-            lacks_marker: false,
             read_followers: Vec::new(),
-            loads: Vec::new(),
-            lack_snapshot: Vec::new(),
-            damaged_epochs: Vec::new(),
-            lost_epochs: Vec::new(),
-            truncations: Vec::new(),
-            may_forget_transactions: false,
-            restarts: UnheededRestarts::default(),
             damaged_starts: NodeSet::new(),
             damaged: Vec::new(),
             short_segments: Vec::new(),
@@ -314,6 +280,12 @@ impl Partition {
     /// may exist, but without a leader, or with the same leader, which has not heard of them yet.
     fn is_last(&self, by: Leadership) -> bool {
         self.elected_since(by.epoch).all(|it| it.leader.is_none_or(|leader| leader == by.node))
+    }
+
+    /// Whether the log of a broker that begins to lead becomes the committed one.
+    pub(crate) fn begins_in_time(&self, by: Leadership) -> bool {
+        let seen = self.leaderships.iter().any(|other| other.epoch > by.epoch);
+        self.newest_epoch().map_or(!seen, |newest| by.epoch >= newest || self.is_last(by))
     }
 
     /// The elections after a leader epoch.
@@ -424,7 +396,7 @@ impl Partition {
     ) {
         let excused = unclean && self.is_exhausted();
         // The controllers take the election of a replica that was deleted for a clean one.
-        let is_empty = self.removed.apply(at, state) && !unclean;
+        let is_empty = self.removed.apply(state) && !unclean;
         let (unclean, excused) = (unclean || is_empty, excused || is_empty);
         self.excused |= excused;
         self.conceded |= unclean;
@@ -450,9 +422,7 @@ impl Partition {
                 self.elected.remove(0);
             }
         }
-        if let Some(before) = self.truth.replace(state.clone()) {
-            self.dropped_copies = self.copies_dropped_since(&before);
-        }
+        self.truth = Some(state.clone());
         (self.truth_since, self.created_at) = (at, self.created_at.min(at));
     }
 
@@ -471,8 +441,6 @@ impl Partition {
         let grown = &mut self.grown;
         commit(&mut self.committed_log, &mut self.replicas, moved.node, moved.to, |entry| grown.push(*entry));
         self.high_watermark = moved.to;
-        self.has_old_minimum = self.is_committed_by_old_minimum(&moved);
-        self.has_old_positions = self.is_committed_by_old_positions(&moved);
         self.pass_forgotten(&moved);
         self.count_lost(&moved);
         self.moved = Some(moved);
@@ -512,13 +480,9 @@ impl Partition {
     /// A broker begins to lead. If its epoch is the newest, committed records that it lacks are lost.
     pub(super) fn leader_started(&mut self, by: Leadership, high_watermark: Offset) {
         self.grown.clear();
-        if let Some(before) = self.epoch_before_missed_leader(by.node, by.epoch) {
-            self.missed_a_leader = Some((by, before));
-        }
         let replica = self.replica_mut(by.node);
         (replica.role, replica.epoch, replica.open) = (Some(ReplicaRole::Leader), by.epoch, true);
-        let seen = self.leaderships.iter().any(|other| other.epoch > by.epoch);
-        let newest = self.newest_epoch().map_or(!seen, |newest| by.epoch >= newest || self.is_last(by));
+        let newest = self.begins_in_time(by);
         if newest {
             // Suppose this leader has been elected again, uncleanly, and has not heard of that election yet. Until then
             // the leader may lose more records, so `conceded` and `excused` stay set.
@@ -533,13 +497,7 @@ impl Partition {
             }
             let forgotten_by = self.take_forgotten(by.node).filter(|_| !unclean);
             let is_cut = self.replica(by.node).is_some_and(Replica::may_lead_damaged);
-            let excused = self.excused
-                || self.has_old_minimum
-                || self.has_old_positions
-                || is_cut
-                || forgotten_by.is_some();
-            let [by_old_minimum, by_damage] = [self.has_old_minimum, is_cut].map(|it| it && !self.excused);
-            self.has_old_minimum &= self.keeps_old_minimum(by.node);
+            let (excused, by_damage) = (self.excused, is_cut && !self.excused);
             self.excused &= again;
             let given_up =
                 give_up(&mut self.committed_log, &self.transactions, &mut self.replicas, by.node, unclean);
@@ -555,8 +513,6 @@ impl Partition {
                 self.regime = Some(by.epoch);
                 let deleted = self.committed_log.start;
                 let (to, strayed) = (before, None);
-                let miscounted_by =
-                    self.missed_a_leader.filter(|_| self.has_old_positions).map(|it| it.0.node);
                 let loss = CommittedLoss {
                     by,
                     from,
@@ -564,11 +520,9 @@ impl Partition {
                     deleted,
                     unclean,
                     excused,
-                    by_old_minimum,
                     by_damage,
                     lossy,
                     lacks,
-                    miscounted_by,
                     forgotten_by,
                     strayed,
                 };
@@ -623,11 +577,9 @@ impl Partition {
             deleted,
             unclean: true,
             excused,
-            by_old_minimum: false,
             by_damage: false,
             lossy,
             lacks,
-            miscounted_by: None,
             forgotten_by: None,
             strayed: None,
         });
@@ -638,7 +590,7 @@ impl Partition {
 
     /// A broker begins to lead or follow. If the new process has not recovered a log of this replica, the old log had
     /// not reached the disk when the old process died, and this log is a new one.
-    pub(crate) fn begins(&mut self, node: NodeId, log_end: Offset) {
+    pub(super) fn begins(&mut self, node: NodeId, log_end: Offset) {
         let (committed_log, known) =
             (&self.committed_log, self.replicas.iter_mut().find(|replica| replica.node == node));
         if let Some(replica) = known.filter(|replica| !replica.open && log_end < replica.end) {
@@ -664,7 +616,7 @@ impl Partition {
                     .expect("the replica was just added")
             }
         };
-        self.note_copy(now, at, event);
+        self.note_copy(at, event);
         if !self.damaged.is_empty() {
             self.copies_damage(now, node, event);
             self.replaces_damage(now, node, event);
@@ -710,20 +662,11 @@ impl Partition {
     }
 
     /// Notes when a replica skips records that compaction has removed from the log that it copies.
-    fn note_copy(&mut self, now: Instant, at: usize, event: &Event) {
-        let Event::Appended { base, end, .. } = *event else { return };
-        let replica = &self.replicas[at];
-        if base > self.committed_log.cleaned {
-            return;
-        }
-        if replica.end < base {
+    fn note_copy(&mut self, at: usize, event: &Event) {
+        let Event::Appended { base, .. } = *event else { return };
+        if base <= self.committed_log.cleaned && self.replicas[at].end < base {
             self.committed_log.copied = self.committed_log.copied.max(base);
         }
-        // A marker stays for `delete.retention.ms`, so that followers can copy it. Later, its batch may still be there, but
-        // empty.
-        let kept_for = self.rules.delete_retention;
-        self.lacks_marker |=
-            self.transactions.ends_within(replica.end, end).any(|marked| now.since(marked) >= kept_for);
     }
 
     /// The process of a replica has ended.
@@ -757,5 +700,16 @@ impl Partition {
     /// The disk of the broker may return other data than was written.
     pub(super) fn deceived(&mut self, node: NodeId) {
         self.replica_mut(node).deceived = true;
+    }
+
+    /// Whether so many replicas have died uncleanly that KIP-966 does not protect the records any more.
+    ///
+    /// Two things must hold. First, every replica in the ISR and the ELR has died uncleanly and registered again, which
+    /// removes it from both. Second, at least `min.insync.replicas` replicas have died in this way and have not been in
+    /// sync since.
+    fn is_exhausted(&self) -> bool {
+        let dead = self.replicas.iter().filter(|replica| replica.unclean && replica.returned);
+        self.candidates().all(|node| dead.clone().any(|replica| replica.node == node))
+            && dead.count() >= self.min_insync()
     }
 }

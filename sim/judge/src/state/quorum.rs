@@ -45,6 +45,8 @@ pub struct Quorum {
     pub elections: Vec<(LeaderEpoch, NodeId, NodeSet, Offset)>,
     /// If the voters can change: those with which the newest record was committed.
     committers: Option<Vec<(NodeId, DirectoryId)>>,
+    /// How much the only voter had flushed when it last stopped, if it had committed more.
+    flushed: Option<Offset>,
 }
 
 impl Quorum {
@@ -65,7 +67,7 @@ impl Quorum {
             .collect();
         voters.sort_by_key(|voter| voter.node);
         let log = Partition::new(TopicPartition::METADATA, TopicRules::default());
-        Quorum { voters, log, snapshots: Vec::new(), elections: Vec::new(), committers: None }
+        Quorum { voters, log, snapshots: Vec::new(), elections: Vec::new(), committers: None, flushed: None }
     }
 
     /// One controller.
@@ -153,6 +155,7 @@ impl Quorum {
                 });
             }
             Event::QuorumLeaderElected { epoch, votes, log_end } => {
+                self.flushed = None;
                 self.elections.push((*epoch, node, votes.clone(), *log_end));
                 if self.elections.len() > 256 {
                     self.elections.remove(0);
@@ -222,6 +225,17 @@ impl Quorum {
         if end.lost_disk {
             self.snapshots.retain(|(owner, _)| *owner != node);
         }
+        if self.majority() == 1 && self.members().contains(node) {
+            // A disk that lies about its flushes is another cause.
+            let own = self.log.replica(node).filter(|it| !end.lost_disk && !it.deceived);
+            self.flushed = own.map(|it| it.flushed).filter(|it| *it < self.log.high_watermark);
+        }
+    }
+
+    /// Whether a new leader whose log has this end lacks what the only voter has committed before the flush, and nothing else.
+    pub(crate) fn lacks_early_commits(&self, end: Offset) -> bool {
+        let unflushed = self.flushed.map(|it| it..self.log.high_watermark);
+        self.majority() == 1 && unflushed.is_some_and(|it| it.contains(&end))
     }
 
     /// The process of a voter has done its last step.

@@ -24,6 +24,8 @@ pub struct Shares(BTreeMap<GroupId, BTreeMap<TopicPartition, SharedLog>>);
 /// A partition as one share group reads it.
 #[derive(Clone, Debug, Default)]
 pub struct SharedLog {
+    /// The partition.
+    pub partition: TopicPartition,
     /// The offset at which the group has last begun without a written start.
     pub began: u64,
     /// The end of the offsets that were delivered since, or `began`.
@@ -32,23 +34,11 @@ pub struct SharedLog {
     pub reset_at: Instant,
     /// When a leader has first loaded it, and when last.
     used: Option<(Instant, Instant)>,
-    /// The partition of `__share_group_state` that has its state.
-    pub kept_in: Option<TopicPartition>,
     /// The former `reset_at`, if a state in use was initialised and no leader has shown yet whether that gave a start.
     /// An operator's reset does.
     pub replaced: Option<Instant>,
     /// Whether a state in use was initialised without an operator.
     is_initialized_again: bool,
-    /// How often a broker has tried to initialise its state.
-    pub initializations: u32,
-    /// The same for Kafka's requests. They do not show to which call they belong.
-    pub unnumbered_initializations: u32,
-    /// How many calls to initialise its state have begun since the last one that took effect.
-    pub fruitless_calls: u32,
-    /// Whether a group coordinator has begun an initialisation after a leader had loaded the state.
-    pub is_asked_in_use: bool,
-    /// Whether its share coordinator knows a start.
-    pub has_start: bool,
     /// Whether the last acknowledgement has failed as one does whose share coordinator has no state.
     pub is_refused: bool,
     /// The records that were delivered.
@@ -152,23 +142,18 @@ impl Shares {
     /// Takes an event about the records of a share group.
     pub(super) fn apply(&mut self, now: Instant, node: NodeId, event: &Event) {
         let Some((group, partition)) = event.group().zip(event.partition()) else { return };
-        let log = self.0.entry(group.clone()).or_default().entry(partition).or_default();
+        let log = self
+            .0
+            .entry(group.clone())
+            .or_default()
+            .entry(partition)
+            .or_insert_with(|| SharedLog { partition, ..SharedLog::default() });
         match *event {
-            Event::ShareSnapshotKept { log: kept_in, is_reset, at, .. } => {
-                log.kept_in = Some(kept_in);
-                if is_reset {
-                    let in_use = (!log.was_reset_since_use()).then_some(log.reset_at);
-                    log.replaced = log.replaced.or(in_use).filter(|_| at.is_some());
-                    (log.reset_at, log.fruitless_calls) = (now, 0);
-                    log.has_start &= at.is_some();
-                    log.records.values_mut().for_each(|it| (it.ended_in, it.released_in) = (0, 0));
-                }
-            }
-            Event::ShareInitializing { attempt: None, .. } => log.unnumbered_initializations += 1,
-            Event::ShareInitializing { attempt, .. } => {
-                log.initializations += 1;
-                log.fruitless_calls += u32::from(attempt == Some(1));
-                log.is_asked_in_use |= attempt == Some(1) && log.used.is_some();
+            Event::ShareSnapshotKept { is_reset: true, at, .. } => {
+                let in_use = (!log.was_reset_since_use()).then_some(log.reset_at);
+                log.replaced = log.replaced.or(in_use).filter(|_| at.is_some());
+                log.reset_at = now;
+                log.records.values_mut().for_each(|it| (it.ended_in, it.released_in) = (0, 0));
             }
             Event::ShareStartRewound { from, to, .. } => {
                 log.records.range_mut(to.0..from.0.max(to.0)).for_each(|(_, it)| it.forgotten_at = Some(now));
@@ -178,8 +163,7 @@ impl Shares {
                 if is_reset || log.was_reset_since_use() {
                     (log.began, log.end) = (start, start);
                 }
-                (log.used, log.has_start) =
-                    (Some((log.used.map_or(now, |(first, _)| first), now)), !is_reset);
+                log.used = Some((log.used.map_or(now, |(first, _)| first), now));
                 log.leaders.insert(node, ShareLeader { loaded_at: now, start, ..ShareLeader::default() });
             }
             Event::SharePartitionDropped { .. } => drop(log.leaders.remove(&node)),
@@ -216,7 +200,6 @@ impl Shares {
                 let hold = if error.is_some() { Hold::Held } else { Hold::Free };
                 if error.is_none() {
                     log.goes_on(true);
-                    log.has_start = true;
                     log.release(&records);
                 }
                 log.deliveries(node, &records)
@@ -244,6 +227,11 @@ impl Shares {
 }
 
 impl SharedLog {
+    /// Whether a leader has ever loaded its state.
+    pub fn was_used(&self) -> bool {
+        self.used.is_some()
+    }
+
     /// Whether its state was initialised after a leader has last loaded it.
     pub fn was_reset_since_use(&self) -> bool {
         self.used.is_none_or(|(_, last)| last <= self.reset_at)

@@ -14,7 +14,6 @@ use trial_model::{
 };
 
 use super::log::LoggedBatch;
-use crate::judge::setup::JudgeSetup;
 
 /// What a batch in the committed log of a partition means for a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +77,7 @@ impl LoggedTransactions {
     }
 
     /// The markers between `from` and `to` of transactions that began before `from`: when each was committed.
-    pub(super) fn ends_within(&self, from: Offset, to: Offset) -> impl Iterator<Item = Instant> {
+    pub(crate) fn ends_within(&self, from: Offset, to: Offset) -> impl Iterator<Item = Instant> {
         let (before, after) = self.entries.split_at(self.entries.partition_point(|entry| entry.base < from));
         let markers = after.iter().take_while(move |entry| entry.base < to);
         markers.filter_map(|entry| {
@@ -266,8 +265,6 @@ pub struct CoordinatedTransaction {
     pub at: Instant,
     /// When the coordinator decided how the last transaction ends.
     pub decided: Instant,
-    /// From when until when it had no transaction to decide on, before the last one began.
-    pub idle: Option<(Instant, Instant)>,
 }
 
 /// All transactional ids that coordinators have mentioned.
@@ -275,24 +272,11 @@ pub struct CoordinatedTransaction {
 pub struct CoordinatedTransactions {
     /// In the order in which they were first mentioned.
     pub all: Vec<CoordinatedTransaction>,
-    /// The ids that have expired at some time, without an open transaction.
-    pub expired: Vec<TransactionalId>,
     /// The ids of all producers that write transactions.
     pub(super) producers: FxHashSet<ProducerId>,
-    /// Whether a coordinator with `transaction.version` 0 may have met a producer that follows version 2. It cannot write
-    /// the state of such a producer, and never completes its transaction.
-    pub cannot_write: bool,
-    /// Whether `transaction.version` was 2 at some time.
-    pub(super) has_had_version_2: bool,
-    /// The metadata record with which an operator first changed `transaction.version`.
-    pub first_level_change: Option<Offset>,
 }
 
 impl CoordinatedTransactions {
-    pub(super) fn new(setup: &JudgeSetup) -> CoordinatedTransactions {
-        CoordinatedTransactions { has_had_version_2: !setup.begins_with_old_transactions, ..Self::default() }
-    }
-
     /// The newest state of a transactional id.
     pub fn get(&self, id: &TransactionalId) -> Option<&CoordinatedTransaction> {
         self.all.iter().find(|known| known.id == *id)
@@ -317,12 +301,6 @@ impl CoordinatedTransactions {
             return;
         };
         self.producers.insert(*producer);
-        if *state == TransactionState::Dead
-            && !self.expired.contains(transactional_id)
-            && self.get(transactional_id).is_some_and(|it| it.state != TransactionState::Ongoing)
-        {
-            self.expired.push(transactional_id.clone());
-        }
         let new = CoordinatedTransaction {
             id: transactional_id.clone(),
             by: *by,
@@ -334,16 +312,13 @@ impl CoordinatedTransactions {
             partitions: partitions.clone(),
             at: now,
             decided: now,
-            idle: None,
         };
         match self.all.iter_mut().find(|known| known.id == *transactional_id) {
             // A former coordinator may report late what the next one has found in the log.
             Some(known) if known.by == *by && known.coordinator > *coordinator => {}
             Some(known) => {
-                let begins = *state == TransactionState::Ongoing && known.state != *state;
-                let idle = if begins { Some((known.decided, now)) } else { known.idle };
                 let decided = if known.state.is_prepared() { known.decided } else { now };
-                *known = CoordinatedTransaction { idle, decided, ..new };
+                *known = CoordinatedTransaction { decided, ..new };
             }
             None => self.all.push(new),
         }

@@ -52,7 +52,7 @@ impl Check for ConsumersNoticeTruncation {
         let Some(partition) = scene.cluster.partition(id) else { return };
         // A leader cannot tell where an epoch ends if it has lost the records or the file that say so.
         let log = &partition.committed_log;
-        if log.start.max(log.cleaned) > Offset::ZERO || !partition.damaged_epochs.is_empty() {
+        if log.start.max(log.cleaned) > Offset::ZERO || scene.has_damaged_epochs(partition) {
             return;
         }
         // A late response of the former leader may move the position after the consumer has asked.

@@ -96,7 +96,10 @@ impl ResetsFollowThePolicy {
                 leaders.next().filter(|it| leaders.next().is_none() && known.is_newest(it.node, it.epoch));
             let open =
                 known.transactions.first_open().filter(|_| client.read_committed).map(|(_, first, _)| first);
-            let end = leader.and_then(|it| it.high_watermark).filter(|_| is_whole(known)).unwrap_or_default();
+            let end = leader
+                .and_then(|it| it.high_watermark)
+                .filter(|_| is_whole(scene, known))
+                .unwrap_or_default();
             // The consumer may have asked since its first assignment.
             self.ends
                 .entry((scene.node, known.id))
@@ -124,7 +127,7 @@ impl ResetsFollowThePolicy {
                 "auto.offset.reset=earliest",
                 format!("no replica's log starts behind @{start}"),
             )),
-            AutoOffsetReset::Latest if is_whole(partition) => {
+            AutoOffsetReset::Latest if is_whole(scene, partition) => {
                 let open = partition.transactions.first_open().filter(|_| client.read_committed);
                 if let Some((producer, first, _)) = open.filter(|(_, first, _)| to > start.max(*first)) {
                     let instead = format!("the transaction of producer {producer} is open since @{first}");
@@ -143,13 +146,13 @@ impl ResetsFollowThePolicy {
 }
 
 /// Whether every leader has known all committed records and transactions of the partition.
-fn is_whole(partition: &Partition) -> bool {
+fn is_whole(scene: Scene<'_>, partition: &Partition) -> bool {
     partition.regime.is_none()
         && partition.losses.is_empty()
         && partition.lossy_restarts == 0
         && partition.damaged.is_empty()
-        && partition.forgetful_since.is_none()
-        && !partition.lacks_marker
+        && !scene.has_forgetful_replica(partition)
+        && !scene.lacks_marker(partition)
         && !partition.transactions.has_gaps()
 }
 

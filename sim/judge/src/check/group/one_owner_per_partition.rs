@@ -8,10 +8,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::{
-    excuse::{ForgottenOwners, RepeatedReleases},
-    state::groups::OwnedPartitions,
-};
+use crate::judge::state::groups::OwnedPartitions;
 
 declare! {
     safety(one_owner_per_partition, "WB-TwoOwners").about_groups();
@@ -23,8 +20,6 @@ declare! {
 
 #[derive(Default)]
 struct OneOwnerPerPartition {
-    releases: RepeatedReleases,
-    conversions: ForgottenOwners,
     /// The cooperative members that a KIP-848 group has removed and taken back since their last assignment. Such a group
     /// accepts a JoinGroup with any member id, so only the next assignment tells the member what it has lost.
     readmitted: BTreeSet<NodeId>,
@@ -50,15 +45,13 @@ impl OneOwnerPerPartition {
 impl Check for OneOwnerPerPartition {
     fn hears(&self) -> Hears {
         Hears {
-            before: &[EventKind::ZooKeeperApplied, EventKind::GroupStateChanged],
+            before: &[EventKind::GroupStateChanged],
             after: &[EventKind::PartitionsOwned, EventKind::GroupJoined],
             ..Hears::default()
         }
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
-        self.releases.hear(scene, event);
-        self.conversions.hear(scene, event);
         self.hear_readmissions(scene, event);
     }
 
@@ -85,16 +78,14 @@ impl Check for OneOwnerPerPartition {
                 continue;
             }
             let has_lost_znode = |scene: Scene<'_>, of| {
-                [mine.node, other.node]
-                    .into_iter()
-                    .any(|member| self.releases.excuses(scene, group, of, member))
+                [mine.node, other.node].into_iter().any(|member| scene.has_lost_znode(group, of, member))
             };
             let Some(&both) = shared.iter().min_by_key(|it| has_lost_znode(scene, **it)) else { continue };
             // After its log was lost, a group counts its generations from the start.
             let excuse = scene.excuse(|scene| {
                 has_lost_znode(scene, both)
                     || scene.excuses_group(group)
-                    || self.conversions.excuses(scene, INFO.name, [mine, other])
+                    || scene.has_forgotten_owner(INFO.name, [mine, other])
             });
             found.report_unless(excuse, INFO.name, |n| {
                 let owner = |it: &OwnedPartitions| {

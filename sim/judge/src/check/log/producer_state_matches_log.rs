@@ -128,7 +128,7 @@ impl ProducerStateMatchesLog {
         // A replica rebuilds producer state from records. Once all records of a producer are deleted, a new replica
         // does not know the producer and accepts any sequence number, also a repeated one (KIP-360).
         let forgotten = last.superseded
-            || partition.may_forget_transactions
+            || scene.may_forget_transactions(partition)
             || last.end <= partition.committed_log.start
             || scene.at.since(last.at) >= scene.setup.patience.producer_expiration;
         let wrong = if stamp.epoch < last.epoch {

@@ -9,10 +9,7 @@ use trial_model::{
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
 use crate::{
-    judge::{
-        excuse::FormerLogStarts,
-        state::{Lookup, Partition, Replica},
-    },
+    judge::state::{Lookup, Partition, Replica},
     trace::world_event::{Stop, WorldEvent},
 };
 
@@ -47,19 +44,14 @@ struct RecoveryKeepsFlushed {
     opened: BTreeSet<(NodeId, TopicPartition)>,
     /// Where each log ended after its last recovery.
     recovered: Lookup<(NodeId, TopicPartition), Offset>,
-    former_starts: FormerLogStarts,
 }
 
 impl Check for RecoveryKeepsFlushed {
     fn hears(&self) -> Hears {
-        Hears {
-            before: &[EventKind::Recovered, EventKind::BrokerStateChanged, EventKind::Truncated],
-            ..Hears::default()
-        }
+        Hears { before: &[EventKind::Recovered, EventKind::BrokerStateChanged], ..Hears::default() }
     }
 
     fn world(&mut self, _scene: Scene<'_>, event: &WorldEvent, _found: &mut Found) {
-        self.former_starts.world(event);
         // `recovery_keeps_undamaged` judges logs with a damage that is known exactly.
         if let WorldEvent::DiskDamaged { node, done: None, .. } = event {
             self.damaged.insert(*node);
@@ -68,10 +60,9 @@ impl Check for RecoveryKeepsFlushed {
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         self.trusts(scene, event, found);
-        self.former_starts.hear(scene, event);
         let Event::Recovered { partition: id, start, end, last_epoch, last_crc, .. } = *event else { return };
         let recovered = self.recovered.insert((scene.node, id), end);
-        let is_former_start = self.former_starts.recovers(scene.node, id, start);
+        let is_former_start = scene.may_recover_at(id, start);
         let Some(partition) = scene.cluster.partition(id).filter(|partition| !partition.deleted) else {
             return;
         };

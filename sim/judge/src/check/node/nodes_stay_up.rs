@@ -10,10 +10,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Scene, Unsettled, Violation, declare};
-use crate::{
-    judge::excuse::DamagedCheckpoints,
-    trace::world_event::{Stop, WorldEvent},
-};
+use crate::trace::world_event::Stop;
 
 declare! {
     liveness(nodes_stay_up, "L-up");
@@ -43,7 +40,6 @@ struct DiskTrouble {
 #[derive(Default)]
 struct NodesStayUp {
     troubles: BTreeMap<NodeId, DiskTrouble>,
-    damaged: DamagedCheckpoints,
 }
 
 impl Check for NodesStayUp {
@@ -51,14 +47,10 @@ impl Check for NodesStayUp {
         Hears { after: &[EventKind::DiskFailed], ..Hears::default() }
     }
 
-    fn world(&mut self, _: Scene<'_>, event: &WorldEvent, _: &mut Found) {
-        self.damaged.world(event);
-    }
-
     fn after(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let Event::DiskFailed { file, error } = event else { return };
         if *error == DiskError::Damaged && file.contains("-checkpoint") {
-            found.report_unless(scene.excuse(|it| self.damaged.excuses(it)), INFO.name, |_| {
+            found.report_unless(scene.excuse(|it| it.has_damaged_checkpoint()), INFO.name, |_| {
                 let name = file.rsplit('/').next().unwrap_or_default();
                 let headline =
                     format!("{} cannot read {name}, and takes its log directory offline", scene.node);

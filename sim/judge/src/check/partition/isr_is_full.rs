@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_model::{
     event::{Event, EventKind},
-    protocol::ApiKey,
-    protocol::ErrorCode,
+    protocol::{ApiKey, ErrorCode},
     units::{NodeId, NodeSet, TopicPartition},
 };
 
@@ -13,7 +12,6 @@ use super::{
     Check, Finding, Found, Hears, Label, Mistake, Scene, Violation, Wait, declare,
     partitions_have_leaders::is_led,
 };
-use crate::judge::excuse::OldBrokerLists;
 
 declare! {
     liveness(isr_is_full, "L-isr");
@@ -28,23 +26,14 @@ declare! {
 struct IsrIsFull {
     /// The error of each follower's last fetch, if that was refused.
     refused: BTreeMap<(TopicPartition, NodeId), ErrorCode>,
-    old_lists: OldBrokerLists,
 }
 
 impl Check for IsrIsFull {
     fn hears(&self) -> Hears {
-        Hears {
-            after: &[
-                EventKind::FetchRefused,
-                EventKind::ReadServed,
-                EventKind::ControlRequestHandled,
-                EventKind::LiveBrokersForgotten,
-            ],
-            ..Hears::default()
-        }
+        Hears { after: &[EventKind::FetchRefused, EventKind::ReadServed], ..Hears::default() }
     }
 
-    fn after(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
+    fn after(&mut self, _: Scene<'_>, event: &Event, _: &mut Found) {
         match event {
             Event::FetchRefused { partition, reader, error } => {
                 self.refused.insert((*partition, *reader), *error);
@@ -52,7 +41,7 @@ impl Check for IsrIsFull {
             Event::ReadServed { partition, reader, replica: true, .. } => {
                 self.refused.remove(&(*partition, *reader));
             }
-            _ => self.old_lists.hear(scene.node, event),
+            _ => {}
         }
     }
 
@@ -67,7 +56,7 @@ impl Check for IsrIsFull {
                     && !scene.waits_at_damage(partition, *node)
                     && !scene.has_failed_follower(partition, *node)
                     && !refused.is_some_and(|error| scene.may_name_unknown_epoch(partition, *node, *error))
-                    && !state.leader.is_some_and(|leader| self.old_lists.excuses(scene, leader, *node))
+                    && !state.leader.is_some_and(|leader| scene.has_old_broker_list(leader, *node))
                     && !state.leader.is_some_and(|leader| scene.rejects_followers(leader))
                     && !state.isr.contains(*node)
             };

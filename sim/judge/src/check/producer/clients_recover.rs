@@ -1,13 +1,13 @@
 //! Do producers that survived the faults work again? (`L-client`)
 
-use trial_model::{event::Event, time::Instant, units::NodeId};
+use trial_model::{
+    event::{Event, EventKind},
+    time::Instant,
+    units::NodeId,
+};
 
 use super::{Check, ClientKind, Finding, Found, Hears, Label, Scene, Violation, declare};
-use crate::judge::{excuse::Excuse, transactions::SentTransaction};
-use crate::{
-    judge::{excuse::Refusals, history::SendOutcome},
-    trace::world_event::WorldEvent,
-};
+use crate::judge::{excuse::Excuse, history::SendOutcome, transactions::SentTransaction};
 
 declare! {
     liveness(clients_recover, "L-client").waiting_for_clients();
@@ -19,30 +19,24 @@ declare! {
 
 #[derive(Default)]
 struct ClientsRecover {
-    refusals: Refusals,
     /// The transactions that were refused for a reason: the producer, when the transaction began, and the excuse.
     refused: Vec<(NodeId, Instant, &'static Excuse)>,
 }
 
 impl Check for ClientsRecover {
     fn hears(&self) -> Hears {
-        Hears { before: Refusals::EVENTS, ..Hears::default() }
+        Hears { before: &[EventKind::TransactionFailed], ..Hears::default() }
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, _: &mut Found) {
-        self.refusals.hear(scene, event);
         if let Event::TransactionFailed { transactional_id, error, .. } = event {
             let latest =
                 scene.history.transactions.latest_of(transactional_id).find(|it| it.node == scene.node);
             let excused = |it: &SentTransaction| {
-                Some((it.node, it.began, scene.excuse(|scene| self.refusals.excuses(scene, it, *error))?))
+                Some((it.node, it.began, scene.excuse(|scene| scene.excuses_refusal(it, *error))?))
             };
             self.refused.extend(latest.and_then(excused));
         }
-    }
-
-    fn world(&mut self, _: Scene<'_>, event: &WorldEvent, _: &mut Found) {
-        self.refusals.world(event);
     }
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
@@ -93,7 +87,7 @@ impl Check for ClientsRecover {
 
 impl ClientsRecover {
     /// How many records that a producer has sent since `first` were refused for a reason: so late that the coordinator may
-    /// have aborted their transaction, with an excuse of [`Refusals`], or because of a damaged batch.
+    /// have aborted their transaction, with an excuse, or because of a damaged batch.
     fn excused_records(&self, scene: Scene<'_>, client: NodeId, first: Instant) -> u32 {
         let sent = scene.history.records.iter().rev().take_while(|sent| sent.at >= first);
         let excused = sent.filter(|sent| {
@@ -101,7 +95,7 @@ impl ClientsRecover {
             let has_reason = matches!(sent.outcome, SendOutcome::Failed | SendOutcome::Unknown)
                 && transaction.is_some_and(|it| {
                     scene.may_have_timed_out(it, sent.told)
-                        || self.refusals.lowered.excuses(scene, it)
+                        || scene.has_lowered_version(it)
                         || self.refused.iter().any(|(node, began, excuse)| {
                             scene.grants(excuse, (*node, *began) == (client, it.began))
                         })

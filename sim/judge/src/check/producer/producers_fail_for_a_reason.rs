@@ -1,7 +1,7 @@
 //! Does a producer get a fatal error only for a reason? (`WB-ProducerFails`)
 
 use trial_model::{
-    event::Event,
+    event::{Event, EventKind},
     protocol::{
         ErrorCode,
         transactions::{TransactionResult, TransactionState},
@@ -13,7 +13,7 @@ use trial_model::{
 use super::{Check, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::{
     judge::{
-        excuse::{Identity, Refusals, TransactionCoordinators},
+        excuse::Identity,
         state::{CoordinatedTransaction, Lookup},
         transactions::{SentTransaction, TransactionOutcome},
     },
@@ -35,8 +35,6 @@ declare! {
 struct ProducersFailForAReason {
     /// The producer ids that each transactional id has had, also the present one.
     ids: Lookup<TransactionalId, Vec<ProducerId>>,
-    coordinators: TransactionCoordinators,
-    refusals: Refusals,
     /// The producers that got their identity before the first fault and have had no error, each with that time. They have no
     /// InitProducerId request in flight, and no reason to send one.
     initialized: Lookup<NodeId, Instant>,
@@ -58,15 +56,22 @@ fn is_about_identity(error: ErrorCode) -> bool {
 
 impl Check for ProducersFailForAReason {
     fn hears(&self) -> Hears {
-        Hears { before: Refusals::EVENTS, ..Hears::default() }
+        Hears {
+            before: &[
+                EventKind::ProducerEpochRaised,
+                EventKind::TransactionStateChanged,
+                EventKind::TransactionFailed,
+                EventKind::TransactionCallTimedOut,
+                EventKind::RecordFailed,
+            ],
+            ..Hears::default()
+        }
     }
 
     fn before(&mut self, scene: Scene<'_>, event: &Event, found: &mut Found) {
         let node = scene.node;
         match event {
-            Event::ProducerEpochRaised { .. }
-                if !self.has_faults && !self.refusals.held.contains_key(&node) =>
-            {
+            Event::ProducerEpochRaised { .. } if !self.has_faults && scene.identity().is_none() => {
                 self.initialized.insert(node, scene.at);
             }
             Event::TransactionFailed { .. }
@@ -76,7 +81,6 @@ impl Check for ProducersFailForAReason {
             }
             _ => {}
         }
-        self.refusals.hear(scene, event);
         match event {
             Event::TransactionStateChanged { transactional_id, producer, .. } => {
                 let ids = self.ids.entry(transactional_id.clone()).or_default();
@@ -84,16 +88,13 @@ impl Check for ProducersFailForAReason {
                     ids.push(*producer);
                 }
             }
-            Event::TransactionsLoaded { .. } | Event::TransactionsUnloaded { .. } => {
-                self.coordinators.hear(scene, event);
-            }
             Event::TransactionFailed { transactional_id, error, .. } if is_about_identity(*error) => {
                 let has_reason = |scene: Scene<'_>| self.has_reason(scene, transactional_id, *error);
                 let excuse = scene.excuse(has_reason);
                 if scene.without_excuses(has_reason) {
                     return;
                 }
-                let held = self.refusals.held.get(&node).copied();
+                let held = scene.identity();
                 let known = scene.cluster.transactions.get(transactional_id);
                 found.report_unless(excuse, INFO.name, |n| {
                     let headline = format!("{} gets {error} without a reason", Name(n, node));
@@ -112,7 +113,7 @@ impl Check for ProducersFailForAReason {
                 if is_about_identity(*error) && !scene.history.transactions.has_any(node) =>
             {
                 let Some(partition) = partition else { return };
-                let held = self.refusals.held.get(&node).copied();
+                let held = scene.identity();
                 let excuse = scene.excuse(|scene| scene.excuses_unknown_producer(INFO.name, *partition));
                 found.report_unless(excuse, INFO.name, |n| {
                     let headline =
@@ -125,9 +126,7 @@ impl Check for ProducersFailForAReason {
         }
     }
 
-    fn world(&mut self, scene: Scene<'_>, event: &WorldEvent, _: &mut Found) {
-        self.coordinators.world(scene, event);
-        self.refusals.world(event);
+    fn world(&mut self, _: Scene<'_>, event: &WorldEvent, _: &mut Found) {
         self.has_faults |= matches!(event, WorldEvent::FaultBegan { .. });
     }
 }
@@ -138,7 +137,7 @@ impl ProducersFailForAReason {
         if scene.excuses_outcomes(INFO.name, Some(id)) || !scene.cluster.alive(scene.node) {
             return true;
         }
-        let Some(held) = self.refusals.held.get(&scene.node) else { return false };
+        let Some(held) = &scene.identity() else { return false };
         let latest = scene.history.transactions.latest_of(id).find(|it| it.node == scene.node);
         let about_log = matches!(
             error,
@@ -149,7 +148,7 @@ impl ProducersFailForAReason {
         if about_log && latest.is_some_and(|latest| wrote_to_forgetful(scene, latest)) {
             return true;
         }
-        if latest.is_some_and(|latest| self.refusals.excuses(scene, latest, error)) {
+        if latest.is_some_and(|latest| scene.excuses_refusal(latest, error)) {
             return true;
         }
         if error == ErrorCode::InvalidTxnState && scene.may_have_lost_partition_of(id) {
@@ -167,7 +166,7 @@ impl ProducersFailForAReason {
         let present = log.and_then(|log| log.truth.as_ref()).map(|truth| truth.leader_epoch);
         // On ZooKeeper, a coordinator that restarts may keep its leader epoch.
         let unreported = present.is_some_and(|present| present != known.coordinator)
-            || scene.setup.has_zookeeper() && self.coordinators.has_loaded_since(known);
+            || scene.setup.has_zookeeper() && scene.has_loaded_since(known);
         if self.is_ahead(known, held) {
             let by_itself =
                 |latest| has_ended_itself(known, held, latest) && !scene.may_have_timed_out(latest, scene.at);
@@ -176,7 +175,7 @@ impl ProducersFailForAReason {
                 || unreported && self.may_be_replaced(scene, held, latest, error);
         }
         // With the old rules, a producer may be fenced before its coordinator has written so.
-        self.coordinators.excuses(scene, known, present, held.since)
+        scene.has_replaced_coordinator(known, present, held.since)
             || error == ErrorCode::ProducerFenced && scene.may_abort_unreported(known)
             || (unreported || scene.setup.old_transactions)
                 && self.may_be_replaced(scene, held, latest, error)

@@ -111,7 +111,7 @@ impl Check for QuorumLeaderHasAllCommitted {
         let is_empty =
             |voter: &&NodeId| votes.contains(**voter) && log.replica(**voter).is_some_and(|it| it.lossy);
         let emptied = self.emptied.iter().find(is_empty).copied();
-        if emptied.is_some() || !parts && scene.cluster.lacks_early_commits(*log_end) {
+        if emptied.is_some() || !parts && scene.cluster.quorum.lacks_early_commits(*log_end) {
             let excuse = (emptied.is_none() && !scene.setup.demands(INFO.name)).then_some(&EARLY_COMMITS);
             let from = replica.filter(|_| parts).map_or(*log_end, |replica| replica.agreed);
             return found.report_unless(excuse, INFO.name, |_| self.forgotten(scene, node, emptied, from));

@@ -66,7 +66,7 @@ impl Check for ShareGroupsFinish {
                     || scene.excuses_outcome_in(INFO.name, None, known.id)
                     || scene.is_refused_initialization(INFO.name, group)
                     // A leader that has read the state goes on, unless its writes are refused.
-                    || log.is_none_or(|it| it.leaders.is_empty() || it.is_refused) && scene.has_lost_share_state(INFO.name, log)
+                    || log.is_none_or(|it| it.leaders.is_empty() || it.is_refused) && scene.has_lost_share_state(INFO.name, group, log)
                 {
                     continue;
                 }

@@ -43,9 +43,9 @@ impl Check for ShareGroupsKeepTheirStart {
         let excuse = scene.excuse(|scene| match log {
             Some(log) => {
                 scene.has_unwritten_start(INFO.name, group, log)
-                    || scene.has_lost_share_state(INFO.name, Some(log))
+                    || scene.has_lost_share_state(INFO.name, group, Some(log))
                     || scene.is_initialized_again(INFO.name, log)
-                    || scene.is_initialized_late(INFO.name, log)
+                    || scene.is_initialized_late(INFO.name, group, log)
             }
             None => scene.is_added_partition(INFO.name, group),
         });

@@ -37,9 +37,9 @@ impl Check for SharedRecordsStayDone {
         };
         found.report_unless(
             scene.excuse(|scene| {
-                scene.has_lost_share_state(INFO.name, Some(log))
+                scene.has_lost_share_state(INFO.name, group, Some(log))
                     || scene.is_initialized_again(INFO.name, log)
-                    || scene.is_initialized_late(INFO.name, log)
+                    || scene.is_initialized_late(INFO.name, group, log)
                     || scene.is_behind_late_write(INFO.name, record, leader)
             }),
             INFO.name,

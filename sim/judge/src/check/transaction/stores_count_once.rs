@@ -1,52 +1,30 @@
 //! Does the state store of a processor count each record once? (`BB-store`)
 
-use trial_model::event::Event;
-
-use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::{
-    counts::{CountsOfKey, StoredKey, by_key, records_up_to},
-    excuse::OldChangelogEnds,
-};
+use super::{Check, Finding, Found, Label, Name, Scene, Violation, declare};
+use crate::judge::counts::{CountsOfKey, StoredKey, by_key, records_up_to};
 
 declare! {
     safety(stores_count_once, "BB-store");
     about "The store of a processor with exactly once counts each record once: a restored store neither lacks a record nor counts it again.";
     needs [WholeRun];
-    judged_by Check: StoresCountOnce::default();
+    judged_by Check: StoresCountOnce;
     leads_to [];
     finds CountTooHigh "a store of {group} counts a record of {partition} again";
     finds CountTooLow "a store of {group} lacks a record of {partition}";
 }
 
-#[derive(Default)]
-struct StoresCountOnce {
-    old_ends: OldChangelogEnds,
-}
+struct StoresCountOnce;
 
 impl Check for StoresCountOnce {
-    fn hears(&self) -> Hears {
-        Hears { before: OldChangelogEnds::EVENTS, ..Hears::default() }
-    }
-
-    fn before(&mut self, scene: Scene<'_>, event: &Event, _found: &mut Found) {
-        self.old_ends.hear(scene, event);
-    }
-
     fn finish(&mut self, scene: Scene<'_>, found: &mut Found) {
         for (key, counts) in by_key(scene) {
-            judge(scene, &self.old_ends, key, &counts, found);
+            judge(scene, key, &counts, found);
         }
     }
 }
 
 /// Reports the first wrong count of a key. Only counts in committed transactions are judged.
-fn judge(
-    scene: Scene<'_>,
-    old_ends: &OldChangelogEnds,
-    key: StoredKey<'_>,
-    counts: &CountsOfKey<'_>,
-    found: &mut Found,
-) {
+fn judge(scene: Scene<'_>, key: StoredKey<'_>, counts: &CountsOfKey<'_>, found: &mut Found) {
     let (group, partition, key) = key;
     let history = scene.history;
     let changelog = |place: u32| history.partitions[place as usize].id;
@@ -69,7 +47,7 @@ fn judge(
     };
     let finding = if counted.count > records { Finding::CountTooHigh } else { Finding::CountTooLow };
     let excuse = scene.excuse(|scene| {
-        !demanded && counted.count < records && old_ends.excuses(scene, partition)
+        !demanded && counted.count < records && scene.has_old_changelog_end(partition)
             || scene.excuses_count_of(INFO.name, group, (partition, first), places)
             || counts.iter().filter(|(_, it)| !history.counts(it)).any(|(input, result)| {
                 // An attempt of unknown outcome has counted an aborted record, which the next attempt skips.

@@ -48,9 +48,6 @@ pub struct GroupProgress {
     pub began: Option<Offset>,
     /// The ranges that a consumer skipped because its position was moved elsewhere than to the committed offset.
     pub jumped: Vec<(Offset, Offset)>,
-    /// The client whose last commit failed because the topic is unknown, and when. The client tries again until the
-    /// commit times out.
-    pub in_vain: Option<(NodeId, Instant)>,
     /// Clients whose position was moved elsewhere than to the committed offset, and that have had no commit
     /// acknowledged since. A commit that a client decided on before the move may arrive after the move.
     moved: Vec<PositionMove>,
@@ -116,7 +113,6 @@ impl GroupProgress {
             processed: Vec::new(),
             began: None,
             jumped: Vec::new(),
-            in_vain: None,
             moved: Vec::new(),
             count: 0,
             sent: Vec::new(),
@@ -257,11 +253,8 @@ impl Groups {
             Event::CommitSent { group, partition, offset, .. } => {
                 self.of(group, *partition).says(node, *offset);
             }
-            Event::CommitFailed { group, partition, offset, error, retried } => {
+            Event::CommitFailed { group, partition, offset, error, .. } => {
                 let progress = self.of(group, *partition);
-                if *retried && *error == ErrorCode::UnknownTopicOrPartition {
-                    progress.in_vain = Some((node, now));
-                }
                 let said = progress.said(node, *offset);
                 if let Some(said) = said.filter(|said| said.waits > 0) {
                     said.waits -= 1;
@@ -298,18 +291,6 @@ impl Groups {
                 }
             }
             Event::CommittedTold { group, partition, offset } => {
-                let is_old = self.group(group).is_some_and(|known| {
-                    known.progress_in(*partition).is_some_and(|progress| {
-                        let newest = progress.commits.iter().rfind(|it| it.told && !it.forgotten);
-                        let is_pending =
-                            self.pending.iter().any(|it| it.group == *group && it.partition == *partition);
-                        (is_pending || newest.map(|it| it.offset) != *offset)
-                            && self.is_outdated(now, known, progress, *offset)
-                    })
-                });
-                if let Some(known) = self.group_mut(group) {
-                    known.told_old_offset |= is_old;
-                }
                 let progress = self.of(group, *partition);
                 progress.asked.retain(|(asker, _)| *asker != node);
                 let told = |it: &Commit| *offset == (!it.forgotten).then_some(it.offset);
@@ -419,6 +400,11 @@ impl Groups {
             progress.len() as u32 - 1
         });
         &mut progress[place as usize]
+    }
+
+    /// Whether a transaction that has not ended has sent an offset of this group and partition.
+    pub(crate) fn has_pending(&self, group: &GroupId, partition: TopicPartition) -> bool {
+        self.pending.iter().any(|it| it.group == *group && it.partition == partition)
     }
 }
 
