@@ -179,17 +179,20 @@ fn the_page_of_excuses_has_every_excuse_with_its_scenario() {
             it.name, it.happens, it.then
         );
         let shows = expected.iter().find(|(expect, _)| *expect == Expect::Excused(ExcuseName(it.name)));
-        text += &match (it.on_kafka, shows) {
-            (OnKafka::Seen(scenario), _) => format!("Seen on Kafka 4.3.1: `trial confirm {scenario}`\n"),
-            (OnKafka::NotConfirmed(why), Some((_, scenario))) => {
-                format!("Not confirmed: {why}. `trial run {scenario}`\n")
-            }
-            (OnKafka::NotConfirmed(why), None) => {
-                format!("Not confirmed: {why}. `trial fuzz --no-excuse {}` looks for one.\n", it.name)
-            }
+        let (_, shows) = shows.unwrap_or_else(|| panic!("no scenario expects the excuse {}", it.name));
+        text += &match it.on_kafka {
+            OnKafka::Seen(scenario) => format!("Seen on Kafka 4.3.1: `trial confirm {scenario}`\n"),
+            OnKafka::NotConfirmed(why) => format!("Not confirmed: {why}. `trial run {shows}`\n"),
         };
     }
     assert_committed(&path, &text);
+}
+
+#[test]
+fn the_state_of_the_cluster_imports_no_excuse() {
+    for (path, text) in sources("sim/judge/src/state") {
+        assert!(!text.contains("excuse::"), "{}: an excuse keeps its own state", path.display());
+    }
 }
 
 /// An excuse lets a failure pass, so Kafka must be seen to need it.

@@ -13,7 +13,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     happens: "unclean elections follow each other closely",
     then: "a replica that has not heard of the last one truncates its log to the leader before, even records that are committed again",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("no scenario shows it"),
+    on_kafka: OnKafka::NotConfirmed("its scenario was not played there"),
 };
 
 impl Partition {

@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     happens: "an unclean election loses the newest epoch of a KIP-848 group, and compaction has removed the one before",
     then: "the group counts from the start again, and assigns nothing until it has passed the epoch of its last assignment",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("no scenario shows it"),
+    on_kafka: OnKafka::NotConfirmed("its scenario was not played there"),
 };
 
 impl Scene<'_> {

@@ -10,7 +10,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     happens: "the log of a group coordinator loses the marker of a transaction",
     then: "the offsets of the transaction stay pending, and members wait for them forever, until an operator ends it with `kafka-transactions`",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("no scenario shows it"),
+    on_kafka: OnKafka::NotConfirmed("its scenario was not played there"),
 };
 
 impl Scene<'_> {

@@ -15,7 +15,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     happens: "an unclean election loses a record, its producer sends it again, and the next leader has the first copy",
     then: "the record is in the partition twice",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("no scenario shows it"),
+    on_kafka: OnKafka::NotConfirmed("its scenario was not played there"),
 };
 
 impl Scene<'_> {

@@ -23,7 +23,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
     happens: "an operator lowers `transaction.version`, and a producer that was replaced still asks for the end of its transaction",
     then: "it may get the epoch of its successor",
     ticket: "",
-    on_kafka: OnKafka::NotConfirmed("no scenario shows it"),
+    on_kafka: OnKafka::NotConfirmed("its scenario was not played there"),
 };
 
 /// Whether a producer has got the epoch of its successor.
