@@ -381,6 +381,17 @@ fn a_replica_that_lost_records_has_not_written_them() {
 }
 
 #[test]
+fn show_moves_the_start_of_a_log_that_is_truncated_below_it() {
+    let out = scratch("log-start");
+    let out = out.to_str().expect("is text");
+    let file = "scenarios/excuses/replica-dies-below-its-saved-start.scenario.json";
+    assert_eq!(trial(&["run", file, "--out", out]).status.code(), Some(0));
+    // The replica recovers an empty log at 40, and truncates it to 28.
+    let text = shown(&format!("{out}/latest"), &["broker-1/orders-0"]).expect("is shown");
+    assert!(text.lines().any(|line| line.split_whitespace().eq(["log", "start", "28"])), "{text}");
+}
+
+#[test]
 fn show_prints_a_group_with_its_members_and_their_partitions() {
     let file = "scenarios/groups/zombie-member-commits.scenario.json";
     let out = scratch("group");
