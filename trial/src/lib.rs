@@ -2,30 +2,20 @@
 //! for bit.
 //!
 //! This crate is the program. It also exports the names of the crates below it: `trial_sim` simulates and judges,
-//! `trial_library` loads scenarios and explains runs, and `trial_pages` makes the pages. Its own parts, in reading order:
+//! `trial_library` loads scenarios and explains runs, `trial_search` looks for failures and remedies, and `trial_pages` makes
+//! the pages. Its own parts, in reading order:
 //!
 //! - `museum` tells the stories of planted bugs, and shows that every check can fail.
-//! - `search` finds failing scenarios, shrinks them and groups them.
-//! - `campaign` runs a search in worker processes, and compares what it finds with the known failures.
-//! - `remedy` tries which setting would have prevented an outage.
-//! - `sweep` tries how often a scenario passes, and with which values.
-//! - `confirm` plays a run of the model on Apache Kafka, and compares the two.
 //! - `live` works with clusters on real sockets.
-//! - `report` has the reports about campaigns and for CI systems, `view` the page of a campaign, `studio` a web server.
+//! - `report` draws plots as PNG, `view` has the page of a campaign, `studio` a web server.
 //! - `saved` keeps results on the disk, `inspect` looks into runs, and `starter` writes a first scenario.
 //! - `cli` reads the command line and prints.
 
 pub mod museum;
-pub mod search;
-pub mod remedy;
-pub mod sweep;
-pub mod confirm;
 pub mod live;
 pub mod report;
 pub mod view;
 pub mod studio;
-mod campaign;
-mod interrupt;
 mod saved;
 mod inspect;
 mod starter;
@@ -38,6 +28,8 @@ pub use search::{bucket, bucket::Signature, fuzz, shrink};
 use trial_library::{escape, scenario::json, shown};
 pub use trial_library::{explain, export, plot, scenario, story};
 pub use trial_pages::{lesson, picture, site};
+use trial_search::{campaign, interrupt};
+pub use trial_search::{confirm, remedy, search, sweep};
 pub use trial_sim::{
     Action, Digest, Engine, Fault, Options, Run, Scenario, Scheduling, acted, check, clock, digest, director,
     disk, engine, history, judge, latency, mirror, names, network, nth_seed, panics, require, run, simulate,

@@ -107,7 +107,9 @@ fn reach(modules: &BTreeMap<Module, Vec<Module>>, from: &Module) -> BTreeSet<Mod
 #[test]
 fn circles_of_imports_stay_within_a_folder() {
     let mut wrong = Vec::new();
-    for sources in ["model/src", "sim/src", "trial/library/src", "trial/pages/src", "trial/src"] {
+    for sources in
+        ["model/src", "sim/src", "trial/library/src", "trial/pages/src", "trial/search/src", "trial/src"]
+    {
         let modules = modules(&root().join(sources));
         let reach: BTreeMap<&Module, BTreeSet<Module>> =
             modules.keys().map(|module| (module, reach(&modules, module))).collect();

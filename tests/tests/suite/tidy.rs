@@ -88,7 +88,9 @@ fn no_message_has_a_path_as_it_is() {
     let raw = "path.".to_owned() + "display()";
     let is_raw = |line: &&str| code(line).contains(&raw["path".len()..]);
     for (path, text) in
-        ["trial/library/src", "trial/pages/src", "trial/src", "host/serve/src"].into_iter().flat_map(sources)
+        ["trial/library/src", "trial/pages/src", "trial/search/src", "trial/src", "host/serve/src"]
+            .into_iter()
+            .flat_map(sources)
     {
         assert_eq!(text.lines().find(is_raw), None, "{}: `shown` prints a path", path.to_string_lossy());
     }
@@ -111,9 +113,10 @@ fn a_comment_stands_at_every_planted_bug() {
     const ABOVE: usize = 8;
     let mut missing = Vec::new();
     let unfixed = trial::museum::unfixed();
-    for (path, text) in ["model/src", "sim", "trial/library/src", "trial/pages/src", "trial/src"]
-        .into_iter()
-        .flat_map(sources)
+    for (path, text) in
+        ["model/src", "sim", "trial/library/src", "trial/pages/src", "trial/search/src", "trial/src"]
+            .into_iter()
+            .flat_map(sources)
     {
         let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();

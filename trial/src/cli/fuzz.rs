@@ -165,7 +165,7 @@ pub fn main(it: &Fuzz, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
-    let plan = Plan::of(it, output)?;
+    let plan = plan::of(it, output)?;
     regressions::name_ignored(it, output);
     let old = if regressions::go_first(it) {
         let shard = plan.campaign.shard;
@@ -219,7 +219,8 @@ fn print_unsaved(kind: &str, why: &str, repro: &str, common: &Common, output: &m
 
 /// Checks before a nightly campaign that the fuzzer finds a planted bug. Fails if it does not.
 fn canary(it: &Fuzz, plan: &Plan, common: &Common, output: &mut Output) -> Result<(), Exit> {
-    let (campaign, worker_command) = plan.canary(it).map_err(|why| output.fail(Exit::Internal, &why))?;
+    let (campaign, worker_command) =
+        plan::canary(plan, it).map_err(|why| output.fail(Exit::Internal, &why))?;
     let (is_found, tried) =
         runs::search_canary(plan, &campaign, worker_command, &|| !interrupt::interrupted());
     if !is_found && !interrupt::interrupted() {

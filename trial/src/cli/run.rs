@@ -125,7 +125,7 @@ pub fn main(it: &Run, common: &Common, output: &mut Output) -> Exit {
 fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let changes = nemesis::changes(it.nemesis.as_deref(), &it.options.set);
     let mut loaded = input::load_quietly(&it.file, &changes, output)?;
-    let kept = if it.allow_known { FailureList::here(output)? } else { FailureList::default() };
+    let kept = if it.allow_known { super::failures::kept::here(output)? } else { FailureList::default() };
     if it.allow_known && is_failure(&loaded.scenario) {
         loaded.scenario = occurs::as_regression(&loaded.scenario);
     }

@@ -1,9 +1,6 @@
-//! Reports about campaigns, and for CI systems. Those about one run come from `trial_library`.
+//! Plots as PNG. The other reports come from `trial_library` and `trial_search`.
 
-pub mod repository;
-pub mod test_report;
-pub mod ci;
-pub mod campaign;
 pub mod png;
 
 pub use trial_library::report::*;
+pub use trial_search::report::{campaign, ci, repository, test_report};

@@ -3,4 +3,5 @@
 pub mod rundir;
 pub mod trace_file;
 pub mod results;
-pub mod findings;
+
+pub use trial_search::saved::findings;

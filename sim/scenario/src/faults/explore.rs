@@ -1,4 +1,4 @@
-//! The themes of `nemesis.explore`. `trial/src/search/explore/` draws their faults.
+//! The themes of `nemesis.explore`. `trial/search/src/search/explore/` draws their faults.
 
 use std::fmt;
 

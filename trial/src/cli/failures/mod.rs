@@ -1,7 +1,7 @@
 //! `trial failures`: the life of a failure, from the campaign that found it until it is fixed, and back.
 
 pub mod allowed;
-mod kept;
+pub(super) mod kept;
 mod retry;
 mod told;
 
@@ -124,7 +124,7 @@ impl From<Exit> for Refused {
 
 /// Prints all failures. The latest campaign says which of them it has seen.
 fn listed(common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = FailureList::here(output)?;
+    let list = kept::here(output)?;
     let latest = rundir::latest_campaign(&common.out).filter(|dir| dir.join(FILE).exists());
     let latest = latest.and_then(|dir| match CampaignSummary::read(&dir) {
         Ok(summary) => Some(summary),
@@ -233,7 +233,7 @@ fn add(
         let why = format!("--name: {} has {} failures; name one of its buckets", place.shown(), found.len());
         return Err(why.into());
     }
-    let list = FailureList::here(output)?;
+    let list = kept::here(output)?;
     let (mut exit, mut told) = (Exit::Ok, StepResults::new(common));
     for (kind, file) in found {
         let name = name.map_or_else(|| kind.replace('/', "-"), str::to_string);
@@ -301,7 +301,7 @@ fn found_in(place: &Path, output: &mut Output) -> Result<Vec<(String, PathBuf)>,
 
 /// Moves an open failure to the fixed ones, if its repro passes.
 fn fixed(name: &str, retry: &RetryArgs, common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = FailureList::here(output)?;
+    let list = kept::here(output)?;
     let failure = named(&list, name, State::Open)?;
     let Some(file) = &failure.file else { return unlisted(name, common, output) };
     let scenario = input::load_quietly(file, &[], output)?.scenario;
@@ -346,7 +346,7 @@ fn unlisted(name: &str, common: &Common, output: &mut Output) -> Result<Exit, Re
 
 /// Moves a fixed failure back to the open ones.
 fn reopen(name: &str, ticket: Option<&str>, common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = FailureList::here(output)?;
+    let list = kept::here(output)?;
     let failure = named(&list, name, State::Fixed)?;
     let file = failure.file.as_ref().ok_or_else(|| format!("{name} has no repro"))?;
     let today = today();
@@ -369,7 +369,7 @@ fn check(
     common: &Common,
     output: &mut Output,
 ) -> Result<Exit, Refused> {
-    let list = FailureList::here(output)?;
+    let list = kept::here(output)?;
     let planted = plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
     let mut told = StepResults::new(common);
     let mut looked = 0;
@@ -399,7 +399,7 @@ fn check(
 
 /// Writes the present name of its failure into each open repro of an earlier version.
 fn update(common: &Common, output: &mut Output) -> Result<Exit, Refused> {
-    let list = FailureList::here(output)?;
+    let list = kept::here(output)?;
     let mut told = StepResults::new(common);
     for failure in list.in_state(State::Open) {
         let Some(file) = &failure.file else { continue };

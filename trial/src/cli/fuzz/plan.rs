@@ -11,7 +11,10 @@ use crate::{
     cli::{
         Exit, Output,
         arguments::SeedArg,
-        failures::list::{FOLDERS, FailureList},
+        failures::{
+            kept,
+            list::{FOLDERS, FailureList},
+        },
         input, named, nemesis, variables,
     },
     report::campaign::{CampaignSettings, Unreadable},
@@ -39,121 +42,117 @@ pub const CANARY_RUNS: u64 = 400;
 /// Default number of runs.
 const RUNS: u64 = 1_000;
 
-impl Plan {
-    /// Builds the plan. Refuses arguments that contradict each other.
-    pub(super) fn of(it: &Fuzz, output: &mut Output) -> Result<Plan, Exit> {
-        contradiction(it).map_err(|why| output.fail(Exit::Usage, &why))?;
-        let (mut scenarios, files) = scenarios(it, output)?;
-        let on_kafka = kafka::of_random_clusters(it, &scenarios, output)?;
-        if it.wire {
-            scenarios.iter_mut().for_each(|scenario| scenario.wire = Some(true));
-        }
-        let canary = it.canary.then(|| CANARY.parse::<BugName>()).and_then(Result::ok);
-        let planted = it.options.plant.iter().copied().chain(canary);
-        let museum = planted.fold(Museum::default(), |museum, bug| museum.with(bug.0));
-        let turns = scenarios.len().max(1) as u64;
-        let (runs, time) = runs_and_time(it, turns);
-        if let Some(runs) = runs
-            && it.shard.nth > runs
-        {
-            let why = format!("shard {} has nothing to do: the campaign has only {runs} runs", it.shard);
-            return Err(output.fail(Exit::Usage, &why));
-        }
-        let stop_after = it.stop_after.or((it.profile == Some(Profile::Pr)).then_some(3));
-        let (new_since, known) = known_failures(it, output)?;
-        // A canary must be found even if it is a known failure.
-        let kept = match (it.canary, it.no_regressions) {
-            (true, _) => FailureList::default(),
-            (false, true) => FailureList::readable_here(output)?,
-            (false, false) => FailureList::here(output)?,
-        };
-        // Each run of a stack initialises its databases and starts its JVMs. An explored run may last for minutes.
-        let usual = if scenarios.iter().any(|it| it.waits_for_stack() || it.explores()) { 600 } else { 60 };
-        let usual = if it.options.on.wants_kafka() { 1_800 } else { usual };
-        let run = it.run_timeout.map_or(Duration::from_secs(usual), |it| it.0);
-        let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run };
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let corpus = if scenarios.is_empty() && on_kafka.is_none() {
-            past_failures(it, output)?
-        } else {
-            Corpus::default()
-        };
-        let corpus_dir = it
-            .corpus
-            .as_ref()
-            .map(|dir| CorpusDir::open(dir, &scenarios, &mut |note| output.note(note)))
-            .transpose();
-        let corpus_dir = corpus_dir.map_err(|why| output.fail(Exit::Usage, &why))?;
-        let corpus = corpus_dir.as_ref().map_or(corpus.clone(), |dir| corpus.and(dir.corpus()));
-        if corpus.is_empty() && it.strategy == StrategyKind::Corpus {
-            let places = FOLDERS.into_iter().map(str::to_string);
-            let places: Vec<String> =
-                places.chain(it.corpus.iter().map(|dir| dir.shown().to_string())).collect();
-            let why = format!(
-                "--strategy corpus needs scenarios in {} that should pass without a planted bug, and there are none",
-                places.join(" or ")
-            );
-            return Err(output.fail(Exit::Usage, &why));
-        }
-        // Planted bugs with different needs take turns. The summary records what all of them need.
-        let needs = it.areas.0.for_each_need(if scenarios.is_empty() { museum } else { Museum::CLOSED });
-        let areas =
-            Area::ALL.iter().copied().filter(|area| needs.iter().all(|need| need.has(area))).collect();
-        let campaign = Campaign {
-            base: base(it),
-            corpus,
-            strategy: it.strategy,
-            unlimited: it.unlimited,
-            areas,
-            wire: it.wire,
-            without: it.without_check.iter().map(|check| check.0).collect(),
-            museum,
-            shard: it.shard,
-            jobs: it.jobs.map_or(cores, |jobs| usize::try_from(jobs).unwrap_or(usize::MAX)),
-            limits,
-            scenarios,
-        };
-        let worker_without_canary = it.canary.then(|| {
-            let bugs = it.options.plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
-            worker_command(it, &Campaign { museum: bugs, ..campaign.clone() })
-        });
-        Ok(Plan {
-            worker_without_canary: worker_without_canary
-                .transpose()
-                .map_err(|why| output.fail(Exit::Internal, &why))?,
-            worker_command: worker_command(it, &campaign).map_err(|why| output.fail(Exit::Internal, &why))?,
-            what: what(it, &campaign, new_since),
-            campaign,
-            stop_after: stop_after.map(|kinds| usize::try_from(kinds).unwrap_or(usize::MAX)),
-            shrink: it
-                .shrink_time
-                .map_or(Duration::from_secs(if on_kafka.is_some() { 0 } else { 30 }), |it| it.0),
-            kept,
-            known,
-            files,
-            corpus_dir,
-            required: it.require.of_excuses().collect(),
-            canary_first: it.profile == Some(Profile::Nightly)
-                && it.options.plant.is_empty()
-                && !it.canary
-                && on_kafka.is_none(),
-            kafka: on_kafka,
-            baseline: it.baseline.as_deref().map(crate::cli::on_kafka::anchored),
-        })
+/// Builds the plan. Refuses arguments that contradict each other.
+pub(super) fn of(it: &Fuzz, output: &mut Output) -> Result<Plan, Exit> {
+    contradiction(it).map_err(|why| output.fail(Exit::Usage, &why))?;
+    let (mut scenarios, files) = scenarios(it, output)?;
+    let on_kafka = kafka::of_random_clusters(it, &scenarios, output)?;
+    if it.wire {
+        scenarios.iter_mut().for_each(|scenario| scenario.wire = Some(true));
     }
+    let canary = it.canary.then(|| CANARY.parse::<BugName>()).and_then(Result::ok);
+    let planted = it.options.plant.iter().copied().chain(canary);
+    let museum = planted.fold(Museum::default(), |museum, bug| museum.with(bug.0));
+    let turns = scenarios.len().max(1) as u64;
+    let (runs, time) = runs_and_time(it, turns);
+    if let Some(runs) = runs
+        && it.shard.nth > runs
+    {
+        let why = format!("shard {} has nothing to do: the campaign has only {runs} runs", it.shard);
+        return Err(output.fail(Exit::Usage, &why));
+    }
+    let stop_after = it.stop_after.or((it.profile == Some(Profile::Pr)).then_some(3));
+    let (new_since, known) = known_failures(it, output)?;
+    // A canary must be found even if it is a known failure.
+    let kept = match (it.canary, it.no_regressions) {
+        (true, _) => FailureList::default(),
+        (false, true) => kept::readable_here(output)?,
+        (false, false) => kept::here(output)?,
+    };
+    // Each run of a stack initialises its databases and starts its JVMs. An explored run may last for minutes.
+    let usual = if scenarios.iter().any(|it| it.waits_for_stack() || it.explores()) { 600 } else { 60 };
+    let usual = if it.options.on.wants_kafka() { 1_800 } else { usual };
+    let run = it.run_timeout.map_or(Duration::from_secs(usual), |it| it.0);
+    let limits = Limits { runs: runs.unwrap_or(u64::MAX), time, kinds: None, run };
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let corpus = if scenarios.is_empty() && on_kafka.is_none() {
+        past_failures(it, output)?
+    } else {
+        Corpus::default()
+    };
+    let corpus_dir = it
+        .corpus
+        .as_ref()
+        .map(|dir| CorpusDir::open(dir, &scenarios, &mut |note| output.note(note)))
+        .transpose();
+    let corpus_dir = corpus_dir.map_err(|why| output.fail(Exit::Usage, &why))?;
+    let corpus = corpus_dir.as_ref().map_or(corpus.clone(), |dir| corpus.and(dir.corpus()));
+    if corpus.is_empty() && it.strategy == StrategyKind::Corpus {
+        let places = FOLDERS.into_iter().map(str::to_string);
+        let places: Vec<String> = places.chain(it.corpus.iter().map(|dir| dir.shown().to_string())).collect();
+        let why = format!(
+            "--strategy corpus needs scenarios in {} that should pass without a planted bug, and there are none",
+            places.join(" or ")
+        );
+        return Err(output.fail(Exit::Usage, &why));
+    }
+    // Planted bugs with different needs take turns. The summary records what all of them need.
+    let needs = it.areas.0.for_each_need(if scenarios.is_empty() { museum } else { Museum::CLOSED });
+    let areas = Area::ALL.iter().copied().filter(|area| needs.iter().all(|need| need.has(area))).collect();
+    let campaign = Campaign {
+        base: base(it),
+        corpus,
+        strategy: it.strategy,
+        unlimited: it.unlimited,
+        areas,
+        wire: it.wire,
+        without: it.without_check.iter().map(|check| check.0).collect(),
+        museum,
+        shard: it.shard,
+        jobs: it.jobs.map_or(cores, |jobs| usize::try_from(jobs).unwrap_or(usize::MAX)),
+        limits,
+        scenarios,
+    };
+    let worker_without_canary = it.canary.then(|| {
+        let bugs = it.options.plant.iter().fold(Museum::default(), |museum, bug| museum.with(bug.0));
+        worker_command(it, &Campaign { museum: bugs, ..campaign.clone() })
+    });
+    Ok(Plan {
+        worker_without_canary: worker_without_canary
+            .transpose()
+            .map_err(|why| output.fail(Exit::Internal, &why))?,
+        worker_command: worker_command(it, &campaign).map_err(|why| output.fail(Exit::Internal, &why))?,
+        what: what(it, &campaign, new_since),
+        campaign,
+        stop_after: stop_after.map(|kinds| usize::try_from(kinds).unwrap_or(usize::MAX)),
+        shrink: it
+            .shrink_time
+            .map_or(Duration::from_secs(if on_kafka.is_some() { 0 } else { 30 }), |it| it.0),
+        kept,
+        known,
+        files,
+        corpus_dir,
+        required: it.require.of_excuses().collect(),
+        canary_first: it.profile == Some(Profile::Nightly)
+            && it.options.plant.is_empty()
+            && !it.canary
+            && on_kafka.is_none(),
+        kafka: on_kafka,
+        baseline: it.baseline.as_deref().map(crate::cli::on_kafka::anchored),
+    })
+}
 
-    /// A copy of the campaign with the canary planted. It ends when the canary is found.
-    pub(super) fn canary(&self, it: &Fuzz) -> Result<(Campaign, WorkerCommand), String> {
-        let bug: BugName = CANARY.parse()?;
-        let mut campaign = self.campaign.clone();
-        // A given scenario may be unable to trigger the bug; random clusters can.
-        campaign.scenarios.clear();
-        campaign.museum = campaign.museum.with(bug.0);
-        campaign.shard = Shard::WHOLE;
-        campaign.limits = Limits { runs: CANARY_RUNS, time: None, kinds: Some(1), ..campaign.limits };
-        let worker_command = worker_command(it, &campaign)?;
-        Ok((campaign, worker_command))
-    }
+/// A copy of the campaign with the canary planted. It ends when the canary is found.
+pub(super) fn canary(plan: &Plan, it: &Fuzz) -> Result<(Campaign, WorkerCommand), String> {
+    let bug: BugName = CANARY.parse()?;
+    let mut campaign = plan.campaign.clone();
+    // A given scenario may be unable to trigger the bug; random clusters can.
+    campaign.scenarios.clear();
+    campaign.museum = campaign.museum.with(bug.0);
+    campaign.shard = Shard::WHOLE;
+    campaign.limits = Limits { runs: CANARY_RUNS, time: None, kinds: Some(1), ..campaign.limits };
+    let worker_command = worker_command(it, &campaign)?;
+    Ok((campaign, worker_command))
 }
 
 /// The number of runs and the time after which the campaign ends. `turns` scenarios run in turn.

@@ -150,7 +150,7 @@ fn a_fault_hits_the_leader_of_a_topic_that_is_created_again_later() {
 #[test]
 fn a_difference_that_comes_from_a_key_of_the_model_is_not_held_against_kafka() {
     let text = include_str!(
-        "../../../scenarios/regressions/transaction-times-out-while-the-application-aborts.scenario.json"
+        "../../../../scenarios/regressions/transaction-times-out-while-the-application-aborts.scenario.json"
     );
     let scenario: Scenario = serde_json::from_str(text).unwrap();
     let mut staged = Staged::of(&scenario, 1, "4.3.1");
@@ -171,7 +171,7 @@ fn a_difference_that_comes_from_a_key_of_the_model_is_not_held_against_kafka() {
 #[test]
 fn the_settings_of_kafka_get_as_many_seeds_as_those_of_the_scenario() {
     let text = include_str!(
-        "../../../scenarios/regressions/static-leader-learns-of-a-partition-before-its-assignment.scenario.json"
+        "../../../../scenarios/regressions/static-leader-learns-of-a-partition-before-its-assignment.scenario.json"
     );
     let mut staged = Staged::of(&serde_json::from_str(text).unwrap(), 0x9ca9_95f7_d6ad_9610, "4.3.1");
     // Small segments make commits slower, and a group falls behind. Kafka has larger ones, and this latency.

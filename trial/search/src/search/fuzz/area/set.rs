@@ -29,7 +29,7 @@ impl Areas {
     }
 
     /// This set with the areas that a planted bug needs, once for each different need. Never empty.
-    pub(crate) fn for_each_need(self, planted: Museum) -> Vec<Areas> {
+    pub fn for_each_need(self, planted: Museum) -> Vec<Areas> {
         let mut all = Vec::new();
         for bug in planted.bugs().map(|bug| Museum::CLOSED.with(bug)) {
             let needed = Area::ALL.iter().copied().filter(|area| (area.is_needed)(bug));

@@ -54,9 +54,9 @@ pub struct Area {
     /// One in this many clusters has it, if the campaign does not ask for it.
     pub one_in: u64,
     /// Whether a hidden flag with its name is an alias of `--with`.
-    pub(crate) has_flag: bool,
+    pub has_flag: bool,
     /// The areas that no cluster can have beside it, each with the reason.
-    pub(crate) excludes: &'static [(&'static Area, &'static str)],
+    pub excludes: &'static [(&'static Area, &'static str)],
     /// The name of its random numbers. No other part of the draw uses them.
     dice: &'static str,
     stage: Stage,

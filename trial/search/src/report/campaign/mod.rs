@@ -639,7 +639,7 @@ pub fn below(kind: &str) -> String {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
 
     /// A summary of one shard of four in which a check has failed.

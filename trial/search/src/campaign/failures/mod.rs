@@ -2,4 +2,4 @@
 
 pub mod list;
 pub mod occurs;
-pub(crate) mod renamed;
+pub mod renamed;

@@ -50,6 +50,7 @@ pub use self::{
     draw::{DrawOptions, cluster, draw},
     interesting::InterestingRuns,
     landmarks::{Landmark, Landmarks},
+    on_kafka::KafkaClusters,
     search::{LAG, Search, Series},
     shard::Shard,
     strategy::{Proposal, Proposed, RunFeedback, Strategy, StrategyKind},
@@ -57,7 +58,6 @@ pub use self::{
 pub(crate) use self::{
     campaign::{ADVANCES, FAILS, Findings, record_failure},
     draw::unconditional_checks,
-    on_kafka::KafkaClusters,
 };
 
 /// The amount of random search in a test: `short` by default, `long` if `TRIAL_LONG` is set, as in `.ci/nightly`.

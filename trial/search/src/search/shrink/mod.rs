@@ -7,7 +7,7 @@ mod about;
 mod lab;
 mod ddmin;
 mod kept;
-pub(crate) mod mend;
+pub mod mend;
 mod reading;
 mod system;
 mod written;
@@ -226,7 +226,7 @@ fn shrink_with(
 }
 
 /// Makes [`shrink`] keep the violation that fails a scenario, if one that the scenario expects comes before it.
-pub(crate) fn put_unexpected_first(scenario: &mut Scenario, seed: Seed) {
+pub fn put_unexpected_first(scenario: &mut Scenario, seed: Seed) {
     if scenario.expect.violated().is_empty() {
         return;
     }

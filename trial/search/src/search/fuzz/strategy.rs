@@ -217,12 +217,12 @@ impl StrategyKind {
     }
 
     /// The names of all strategies, with commas between them.
-    pub(crate) fn names() -> String {
+    pub fn names() -> String {
         StrategyKind::ALL.iter().map(|kind| kind.name()).collect::<Vec<_>>().join(", ")
     }
 
     /// The help of `--strategy`, with a line for each.
-    pub(crate) fn help() -> String {
+    pub fn help() -> String {
         let each = StrategyKind::ALL.iter().map(|kind| format!("\n- {:<10} {}", kind.name(), kind.about()));
         format!("How random clusters and faults are chosen\n{}", each.collect::<String>())
     }

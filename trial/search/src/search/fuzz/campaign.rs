@@ -152,7 +152,7 @@ impl FinishedRun {
 }
 
 /// What the checks have found in a run.
-pub(crate) struct Findings {
+pub struct Findings {
     /// In the order in which they first found it. A broken requirement comes with its cause, a program's failure with its
     /// identity.
     pub all: Vec<(Finding, String)>,
@@ -334,16 +334,13 @@ impl Campaign {
     }
 
     /// Like `try_one`, and also returns what the checks have found.
-    pub(crate) fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Findings) {
+    pub fn try_with_findings(&self, proposal: &Proposal) -> (FinishedRun, Findings) {
         let (options, finish) = self.prepare_run(proposal);
         finish(simulate(&proposal.scenario, proposal.seed, options))
     }
 
     /// The options of a proposed run, and the function that makes its result.
-    pub(crate) fn prepare_run(
-        &self,
-        proposal: &Proposal,
-    ) -> (Options, impl FnOnce(Run) -> (FinishedRun, Findings)) {
+    pub fn prepare_run(&self, proposal: &Proposal) -> (Options, impl FnOnce(Run) -> (FinishedRun, Findings)) {
         let (seed, scenario) = (proposal.seed, &proposal.scenario);
         let watcher = proposal.watched.then(|| Watcher::of(scenario));
         let began = RealTime::now();
