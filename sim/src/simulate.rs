@@ -87,12 +87,16 @@ pub use self::{
     judging::setup_of,
 };
 
+/// Why a scenario with `explore` ends at once.
+const UNPLANNED: &str = "the faults of `explore` are not drawn: call `trial::simulate`, or pass the result of `trial::search::planned`";
+
 /// Runs a scenario with a seed.
 ///
 /// On every engine and machine, the run is the same if the scenario, the seed and these options are the same: `museum`,
 /// `until`, `stop_at_first`, `without`, `unjudged` and `reseed`. The callback `progress` can end the run earlier.
 ///
-/// A panic in a node ends the run, as a violation of the check `no_panics`.
+/// A panic in a node ends the run, as a violation of the check `no_panics`. A scenario with `explore` ends at once, as a
+/// violation of `programs_can_run`: its faults must be drawn first.
 pub fn simulate(scenario: &Scenario, seed: u64, options: Options) -> Run {
     simulate_prepared(scenario, seed, options, Box::new(|_| ()))
 }
@@ -147,7 +151,10 @@ fn variant_seed(scenario: &Scenario, seed: u64) -> Option<u64> {
 }
 
 fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare: Preparation) -> Run {
-    let unplanned = nemesis::lacks_planner(scenario);
+    let is_unplanned = scenario.explores();
+    if is_unplanned {
+        options.until = Some(Instant::ZERO);
+    }
     let (scenario, names) = (&resolved(scenario, seed, options), SharedNames::default());
     let mut world = build(scenario, seed, options, &names);
     let inputs = hosting::populate(&mut world, scenario, seed, options);
@@ -186,7 +193,9 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
         let theirs = report(&other, seed, theirs, None, &names, options);
         two_clusters::add_other(&mut run, theirs, compared, scenario, options);
     }
-    run.violations.extend(unplanned.map(|why| Violation::new(Finding::ProgramCannotRun, why)));
+    if is_unplanned {
+        run.violations.insert(0, Violation::new(Finding::ProgramCannotRun, UNPLANNED));
+    }
     put_reported_first(scenario, &mut run);
     run
 }

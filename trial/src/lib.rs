@@ -24,7 +24,7 @@ pub mod cli;
 pub use explain::diff;
 pub use live::{faults as real, recording};
 pub use museum::gate;
-pub use search::{bucket, bucket::Signature, fuzz, shrink};
+pub use search::{bucket, bucket::Signature, fuzz, shrink, simulate};
 use trial_library::{escape, scenario::json, shown};
 pub use trial_library::{explain, export, plot, scenario, story};
 pub use trial_pages::{lesson, picture, site};
@@ -32,7 +32,8 @@ use trial_search::{campaign, interrupt};
 pub use trial_search::{confirm, remedy, search, sweep};
 pub use trial_sim::{
     Action, Digest, Engine, Fault, Options, Run, Scenario, Scheduling, acted, check, clock, digest, director,
-    disk, engine, history, judge, latency, mirror, names, network, nth_seed, panics, require, run, simulate,
+    disk, engine, history, judge, latency, mirror, names, network, nth_seed, panics, require, run,
+    simulate::{self},
     trace, world, world_event,
 };
 

@@ -136,6 +136,9 @@ impl Branches {
         answer: &mut dyn FnMut(Run) -> T,
     ) -> Result<T, String> {
         let course = self.course.as_ref().ok_or("there is no trunk")?;
+        if scenario.explores() || course.0.explores() {
+            return Err("the faults of `explore` are not drawn".into());
+        }
         if is_switched_to("off") {
             return Err("TRIAL_BRANCHES is off".into());
         }

@@ -16,7 +16,6 @@ use serde_json::{Value, json};
 use trial_sim::{
     nth_seed,
     run::{Engine, Options},
-    simulate,
     trace::{JsonLines, Reader},
 };
 
@@ -30,6 +29,7 @@ use super::{
     reports::{self, Findings},
     run_options::RunOptions,
 };
+use crate::search::simulate;
 use crate::{
     report::test_report::{Outcome, TestCase, TestReport},
     scenario::{

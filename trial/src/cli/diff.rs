@@ -62,7 +62,8 @@ pub fn main(it: &Diff, common: &Common, output: &mut Output) -> Exit {
 fn carry_out(it: &Diff, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let (one, seed_a) = read(it, &it.a, false, common, output)?;
     let (other, seed_b) = read(it, &it.b, true, common, output)?;
-    let (a, b) = (Side::of(&one, seed_a.0), Side::of(&other, seed_b.0));
+    let side = |scenario: &Scenario, Seed(seed)| Side::of(&crate::search::planned(scenario, seed), seed);
+    let (a, b) = (side(&one, seed_a), side(&other, seed_b));
     if let Some(Moment::Event(number)) = it.at {
         let most = a.record.entries.len().max(b.record.entries.len());
         if number >= most {

@@ -111,6 +111,7 @@ fn explain(it: &Explain, common: &Common, output: &mut Output) -> Result<Exit, E
     let subject = subject::find_failure(it.what.as_deref(), it.changes_run(), common, output)?;
     let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
+    let seeded = seeded.planned();
     let recorded = subject.saved.as_ref().map(|saved| &saved.summary);
     let is_cut = |it: &&Summary| it.was_interrupted() && it.violations.is_empty() && it.seed == seeded.seed;
     if recorded.filter(is_cut).is_some() && !it.options.changes_scenario() {

@@ -84,7 +84,8 @@ impl HangStacks {
         };
         let prepare: Preparation =
             Box::new(move |world| trial_sim::guests::visit::visit(world, node, Box::new(visitor)));
-        trial_sim::simulate::simulate_prepared(scenario, summary.seed.0, options, prepare);
+        let scenario = crate::search::planned(scenario, summary.seed.0);
+        trial_sim::simulate::simulate_prepared(&scenario, summary.seed.0, options, prepare);
     }
 }
 

@@ -69,6 +69,17 @@ pub struct SeededScenario {
     pub seed: Seed,
 }
 
+impl SeededScenario {
+    /// Draws the faults of `explore`, for a command that repeats one run. They depend on the requirements, too.
+    pub fn planned(self) -> SeededScenario {
+        if !self.scenario.explores() {
+            return self;
+        }
+        crate::interrupt::listen();
+        SeededScenario { scenario: crate::search::written_out(&self.scenario, self.seed.0), ..self }
+    }
+}
+
 /// Parses a number of runs or seeds, at least one: `1000`, `1_000`, `1k`, `2.5M`.
 pub fn count(text: &str) -> Result<u64, String> {
     let wrong = || "expected a whole number of at least 1, such as 500 or 10k".to_string();

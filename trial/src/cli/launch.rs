@@ -124,7 +124,12 @@ impl Launch<'_> {
             ..trial_library::single_run::options(self.scenario)
         };
         let began = RealTime::now();
-        let run = simulate_prepared(self.scenario, self.seed.0, options, prepare);
+        let run = simulate_prepared(
+            &crate::search::planned(self.scenario, self.seed.0),
+            self.seed.0,
+            options,
+            prepare,
+        );
         let took = began.elapsed();
         watch.stop();
         let until = self.until.filter(|until| !run.complete && run.ended.0 >= until.nanos());

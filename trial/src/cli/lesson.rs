@@ -5,13 +5,14 @@ use std::path::Path;
 use clap::Args;
 use serde_json::json;
 use trial_model::printable::printable;
-use trial_sim::{Options, Run, simulate, trace::Reader};
+use trial_sim::{Options, Run, trace::Reader};
 
 use super::{
     Common, Exit, Format, Output, input,
     launch::{EngineName, Launch},
     named,
 };
+use crate::search::simulate;
 use crate::{
     lesson::{Follower, Guess, Lesson, Reading, Seen, Wrong, follow, follow_guess, lessons},
     report::{

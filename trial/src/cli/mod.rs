@@ -211,7 +211,6 @@ enum Colour {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    crate::search::explore::install();
     let (mut cli, warnings) = match parsed(std::env::args_os()) {
         Ok(parsed) => parsed,
         // Clap prints only the version number. `Build::this` adds the hash of the program file, which takes too long to

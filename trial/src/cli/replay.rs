@@ -147,7 +147,8 @@ fn replay(it: &Replay, common: &Common, output: &mut Output) -> Result<Exit, Exi
     }
     if let Some(place) = &it.show {
         let (scenario, seed) = (&recording.scenario, recording.seed.0);
-        let text = look::look(scenario, seed, place, it.from, it.at.or(it.until));
+        let text =
+            look::look(&crate::search::planned(scenario, seed), seed, place, it.from, it.at.or(it.until));
         let (text, document) = text.map_err(|why| output.fail(Exit::Usage, &why))?;
         match common.format {
             Format::Human => output.say(&text),
@@ -410,7 +411,7 @@ fn run_again(
         bar: progress::shown(common),
     };
     let mut summary = launch.run_reported(readers, None);
-    summary.explain(&recording.scenario);
+    summary.explain(&crate::search::planned(&recording.scenario, recording.seed.0));
     if let (Some(_), Some(at), None) = (&summary.because, recording.interrupted_at(), it.until) {
         summary.because = Some(format!("the recorded run was interrupted at {} s", seconds(at.nanos(), 1)));
         summary.interrupted = true;

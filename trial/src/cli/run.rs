@@ -149,10 +149,10 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     // The saved run has its faults, so it replays without learning about the programs again.
     if loaded.scenario.explores() {
         interrupt::listen();
-        loaded.scenario = crate::search::explore::planner::written_out(&loaded.scenario, seed.0);
+        loaded.scenario = crate::search::written_out(&loaded.scenario, seed.0);
     } else if std::env::var_os("TRIAL_WRITE_FAULTS").is_some() {
         // `tests/programs/compare.py` gives them to another build.
-        loaded.scenario = trial_sim::world::director::nemesis::written_out(&loaded.scenario, seed.0);
+        loaded.scenario = crate::search::written_out(&loaded.scenario, seed.0);
     }
     for change in it.fault_changes() {
         let changed = change.apply(&with_drawn_faults(&loaded.scenario, seed.0));

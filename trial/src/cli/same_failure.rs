@@ -3,7 +3,6 @@
 use trial_sim::{
     check::Label,
     judge::failure::{BEFORE_ORIGIN, origin_word, without_origin},
-    world::director::nemesis,
 };
 
 use super::{
@@ -121,7 +120,7 @@ impl RecordedFailure {
         seeds: u64,
         shows_progress: bool,
     ) -> SeedSearch {
-        let faults = Scenario { seed: Some(seed), ..nemesis::written_out(changed, seed.0) };
+        let faults = Scenario { seed: Some(seed), ..crate::search::written_out(changed, seed.0) };
         let bar = progress::bar(seeds, shows_progress);
         let changes = FailureChanges::of(self.label(), &self.all);
         let mut search = SeedSearch { found: None, tried: 0, others: 0, changes };

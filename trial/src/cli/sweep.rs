@@ -217,7 +217,9 @@ fn carry_out(it: &SweepArgs, common: &Common, output: &mut Output) -> Result<Exi
 
 /// Repeats a run, to say where its longest wait went.
 fn explanation(scenario: &Scenario, swept: &SweptRun) -> Vec<(String, String)> {
-    let all = waits::of_run(scenario, swept.seed.0, || !interrupt::interrupted());
+    let all = waits::of_run(&crate::search::planned(scenario, swept.seed.0), swept.seed.0, || {
+        !interrupt::interrupted()
+    });
     let wait = match &swept.broken {
         Some((check, headline)) => waits::behind(&all, check, headline),
         None => all.iter().max_by_key(|it| it.took),

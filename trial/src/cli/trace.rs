@@ -106,10 +106,7 @@ fn show(it: &Show, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
 /// Makes a run, and writes its trace to a temporary directory.
 fn record(run: &SeededScenario, common: &Common) -> Result<UnfinishedRunDir, String> {
     interrupt::listen();
-    let (mut scenario, seed) = (run.scenario.clone(), run.seed);
-    if scenario.explores() {
-        scenario = crate::search::explore::planner::written_out(&scenario, seed.0);
-    }
+    let (scenario, seed) = (crate::search::planned(&run.scenario, run.seed.0), run.seed);
     let dir = UnfinishedRunDir::begin(&common.out, &scenario, seed)?;
     let (reader, outcome) = dir.trace::<Zstd>(&scenario, seed)?;
     let launch = Launch {

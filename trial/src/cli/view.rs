@@ -166,7 +166,7 @@ fn load(
     }
     let (what, options) = it.options.of_side(what, changed, output)?;
     let subject = subject::find(what.as_deref(), common, output)?;
-    let seeded = subject.seeded(&options, output)?;
+    let seeded = subject.seeded(&options, output)?.planned();
     let command = subject.run_command(&options, seeded.seed);
     // The link `latest` may soon point to another run.
     let linked = subject.path.is_symlink().then(|| fs::canonicalize(&subject.path).ok()).flatten();

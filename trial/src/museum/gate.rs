@@ -13,13 +13,13 @@ use trial_sim::{
     Engine, Options, Run, Scenario,
     check::{self, CATALOGUE, CheckInfo, Violation},
     judge::require::REQUIREMENTS,
-    simulate,
 };
 
 use crate::scenario::{
     file::Expect,
     values::{CheckName, Seed},
 };
+use crate::search::simulate;
 
 /// The result of running a witness.
 #[derive(Clone, Debug)]

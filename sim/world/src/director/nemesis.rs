@@ -2,7 +2,7 @@
 //!
 //! Before the run begins, they become ordinary faults with fixed times. So a run can be saved, edited and shrunk.
 
-use std::{collections::BTreeMap, sync::OnceLock, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{
     protocol::{ApiKey, api},
@@ -330,25 +330,12 @@ struct Messages {
     chance: Chance,
 }
 
-/// Writes out scenarios with `explore`. It runs their programs to learn what they do, so it lives above this crate.
-static PLANNER: OnceLock<fn(&Scenario, u64) -> Scenario> = OnceLock::new();
-
-/// Sets the function that [`written_out`] calls for a scenario with `explore`.
-pub fn set_planner(planner: fn(&Scenario, u64) -> Scenario) {
-    PLANNER.get_or_init(|| planner);
-}
-
-/// Why a scenario cannot get its faults.
-pub fn lacks_planner(scenario: &Scenario) -> Option<String> {
-    (scenario.explores() && PLANNER.get().is_none()).then(|| {
-        "`explore` needs the command `trial`, or a call of `trial::search::explore::install()`".into()
-    })
-}
-
 /// The scenario with the faults that `seed` draws, and without `nemesis`.
+///
+/// A scenario with `explore` stays as it is, and cannot run: only `trial_search` can draw its faults.
 pub fn written_out(scenario: &Scenario, seed: u64) -> Scenario {
-    if let Some(planner) = PLANNER.get().filter(|_| scenario.explores()) {
-        return planner(scenario, seed);
+    if scenario.explores() {
+        return scenario.clone();
     }
     let drawn = draw(scenario, seed);
     let mut scenario = scenario.with_drawn_times(seed);

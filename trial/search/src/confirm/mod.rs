@@ -28,7 +28,7 @@ mod tests;
 use std::time::Duration;
 
 use trial_model::time::Instant;
-use trial_sim::{Options, Run, Scenario, check::not_judged_on_kafka, director::nemesis, nth_seed, simulate};
+use trial_sim::{Options, Run, Scenario, check::not_judged_on_kafka, nth_seed, simulate};
 
 use self::compare::ModelRuns;
 pub use self::{
@@ -38,6 +38,7 @@ pub use self::{
     facts::{Facts, Watched},
     figures::{Figure, Figures},
 };
+use crate::search::written_out;
 
 /// The model runs with at most so many other seeds.
 const OTHER_SEEDS: u64 = 24;
@@ -83,7 +84,7 @@ fn stage_second_cluster(
     for_kafka: &mut Scenario,
     lead: &mut Option<Duration>,
 ) -> Option<Vec<String>> {
-    let mut other = nemesis::written_out(&scenario.of_other_cluster()?, seed);
+    let mut other = written_out(&scenario.of_other_cluster()?, seed);
     let (_, heard, run) = watched(&other, seed, None, &[]);
     let mut left_out = heard.faults(&run).stage(&mut other, &mut []);
     left_out.extend(staging::advance_retention(&mut other));
@@ -102,7 +103,7 @@ fn stage_second_cluster(
 impl Staged {
     /// Runs the model, and makes the scenario for `version` of Kafka.
     pub fn of(scenario: &Scenario, seed: u64, version: &str) -> Staged {
-        let scenario = Scenario { kafka: None, ..nemesis::written_out(scenario, seed) };
+        let scenario = Scenario { kafka: None, ..written_out(scenario, seed) };
         let blind = not_judged_on_kafka(&scenario.topology);
         let (whole, heard, run) = watched(&scenario, seed, None, &[]);
         let mut violations = run.violations.iter().chain(run.excused.iter().map(|it| &it.first));

@@ -6,6 +6,7 @@ use trial_model::museum::Bug;
 use trial_sim::{Scenario, judge::consequences::leads_to};
 
 use super::story;
+use crate::search::planned;
 use crate::{
     explain::{Case, Mistake, is_decision},
     scenario::values::BugName,
@@ -14,7 +15,7 @@ use crate::{
 /// Whether the run fails in the bug's way when only this bug is planted.
 pub fn is_failure_of(bug: Bug, scenario: &Scenario, seed: u64) -> bool {
     let planted = Scenario { plant: vec![BugName(bug)], ..scenario.clone() };
-    Case::with_later(&planted, seed).is_some_and(|(case, later)| {
+    Case::with_later(&planned(&planted, seed), seed).is_some_and(|(case, later)| {
         let decision = case.wrong.as_ref().map(|it| it.mistake).filter(|_| is_decision(&case.cause()));
         // One step can fail several checks, and the catalogue decides which is reported.
         let is_caught = later.iter().any(|it| it.related && it.signature.check() == bug.caught_by());

@@ -8,7 +8,9 @@ use std::{
     thread,
 };
 
-use trial_sim::{Options, Run, Scenario, simulate};
+use trial_sim::{Options, Run, Scenario};
+
+use crate::search::simulate;
 
 /// How far a search has come.
 #[derive(Clone, Copy, Debug)]

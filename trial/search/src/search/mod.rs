@@ -1,5 +1,6 @@
 //! Finds failing runs by fuzzing, shrinks them to small scenarios, and names the kind of each failure.
 
+mod seeded;
 pub mod fuzz;
 pub mod explore;
 pub mod shrink;
@@ -8,3 +9,5 @@ pub mod hidden;
 pub mod lab;
 
 pub use trial_library::bucket;
+
+pub use self::seeded::{planned, simulate, written_out};

@@ -23,6 +23,7 @@ pub fn follow(it: &Explain, common: &Common, output: &mut Output) -> Result<Exit
     let subject = subject::find(it.what.as_deref(), common, output)?;
     let mut seeded = subject.seeded(&it.options, output)?;
     it.require.add_to(&mut seeded.scenario, output)?;
+    let seeded = seeded.planned();
     let recorded = subject.saved.as_ref().map(|saved| &saved.summary).filter(|_| !it.changes_run());
     interrupt::listen();
     let options = Options {

@@ -4,12 +4,10 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use clap::Args;
 use trial_model::printable::printable;
-use trial_sim::{
-    run::{Engine, Options},
-    simulate,
-};
+use trial_sim::run::{Engine, Options};
 
 use super::occurs::{self, Rerun};
+use crate::search::simulate;
 use crate::{
     cli::{Common, Exit, Output, input, interrupt, progress, variables},
     report::words::counted,

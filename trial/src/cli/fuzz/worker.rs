@@ -21,6 +21,7 @@ use super::{
     standstill::Watchdog,
     wire::{Explanation, JudgeEngine, RunOutcome, ShrunkScenario, WorkerRequest, WorkerResponse},
 };
+use crate::search::planned;
 use crate::{
     cli::{Exit, Output},
     explain::Case,
@@ -122,11 +123,8 @@ fn respond(campaign: &Campaign, branches: &mut Branches, ask: WorkerRequest) -> 
             WorkerResponse::Tried(Box::new(RunOutcome::of(&tried, &findings)))
         }
         WorkerRequest::Branch(scenario, Seed(seed), watched) => {
-            branches.branch_off(
-                &Scenario { faults: Vec::new(), ..(*scenario).clone() },
-                trunk_seed(seed),
-                None,
-            );
+            let scenario = planned(&scenario, seed).into_owned();
+            branches.branch_off(&Scenario { faults: Vec::new(), ..scenario.clone() }, trunk_seed(seed), None);
             let proposal =
                 Proposal { index: 0, nth: 0, by: "", seed, scenario: Arc::from(scenario), watched };
             let (options, finish) = campaign.prepare_run(&proposal);
@@ -149,6 +147,7 @@ fn explain(campaign: &Campaign, mut scenario: Scenario, seed: Seed) -> WorkerRes
     let planted = campaign.museum.bugs().map(BugName);
     let missing: Vec<BugName> = planted.filter(|bug| !scenario.plant.contains(bug)).collect();
     scenario.plant.extend(missing);
+    let scenario = planned(&scenario, seed.0);
     let case = Case::with_causes(&scenario, seed.0);
     WorkerResponse::Explained(case.map(|(case, cause, later)| Explanation {
         check: case.violation.check.into(),
@@ -180,6 +179,7 @@ fn judge(campaign: &Campaign, scenario: &Scenario, seed: Seed, requested: JudgeE
 }
 
 fn report(campaign: &Campaign, scenario: &Scenario, seed: Seed, bucket: &Path) -> WorkerResponse {
+    let scenario = &*planned(scenario, seed.0);
     let logs = Box::new(LogWriter::new(bucket));
     let mut options =
         Options { readers: vec![logs], without: campaign.without.clone(), ..single_run::options(scenario) };

@@ -161,7 +161,7 @@ fn save(
     };
     let readers = draft.logs(scenario).into_iter().chain([writer]).collect();
     let mut summary = launch.run_reported(readers, Some(draft.files()));
-    summary.explain(scenario);
+    summary.explain(&crate::search::planned(scenario, like.seed.0));
     let report = |summary: &Summary| single_run::report(summary, scenario, command);
     let place = draft.finish(scenario, &mut summary, command, report, Some(trace))?.place;
     variables::save(&variables::given(scenario), &place)?;

@@ -81,7 +81,7 @@ pub(super) fn main(
     }
     // An explanation repeats the run, and cannot repeat the debugger.
     if is_same == Some(true) {
-        summary.explain(launch.scenario);
+        summary.explain(&crate::search::planned(launch.scenario, launch.seed.0));
     }
     Ok(print_verdict(target, launch.scenario, &summary, output))
 }

@@ -68,7 +68,7 @@ pub fn main(it: &Export, common: &Common, output: &mut Output) -> Exit {
 fn run(it: &Export, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let (what, options) = it.options.of_side(it.run.as_deref(), true, output)?;
     let subject = subject::find(what.as_deref(), common, output)?;
-    let seeded = subject.seeded(&options, output)?;
+    let seeded = subject.seeded(&options, output)?.planned();
     if let (Some(from), Some(to)) = (it.from, it.to)
         && from > to
     {

@@ -105,7 +105,7 @@ fn bucket_run(
     }
     let unreadable = |_| format!("{} cannot be read.", bucket.repro);
     let subject = subject::of_path(&repro, output).map_err(unreadable)?;
-    let seeded = subject.seeded(&it.options, output).map_err(unreadable)?;
+    let seeded = subject.seeded(&it.options, output).map_err(unreadable)?.planned();
     let (story, reader) = Story::new(&seeded.scenario);
     let run = RunToRepeat {
         scenario: seeded.scenario,

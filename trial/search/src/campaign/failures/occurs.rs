@@ -7,6 +7,7 @@ use trial_model::{museum::Museum, printable::printable};
 use trial_sim::nth_seed;
 
 use super::list::{FailureList, State, kind_in};
+use crate::search::planned;
 use crate::{
     explain::Case,
     scenario::{
@@ -106,7 +107,9 @@ impl Rerun<'_> {
         }
         let scenario =
             Scenario { plant: self.planted.bugs().map(BugName).collect(), ..self.regression.clone() };
-        let Some((_, cause, later)) = Case::with_causes(&scenario, seed.0) else { return false };
+        let Some((_, cause, later)) = Case::with_causes(&planned(&scenario, seed.0), seed.0) else {
+            return false;
+        };
         let own =
             later.into_iter().filter(|it| !it.follows).map(|it| (it.cause, Some(it.signature.to_string())));
         let mut all = own.chain([(cause, noticed)]);

@@ -9,10 +9,10 @@ use trial_sim::{
     check::{Label, Violation},
     judge::failure::without_origin,
     run::{Engine, Options},
-    simulate,
 };
 
 use super::occurs;
+use crate::search::simulate;
 use crate::{
     explain::{has_identity_hash, is_program_failure, name_of_violation},
     interrupt,

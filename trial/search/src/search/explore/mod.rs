@@ -28,8 +28,3 @@ pub use self::{
 };
 pub use super::fuzz::Dice;
 pub use trial_sim::scenario::faults::explore::ThemeName;
-
-/// Lets [`trial_sim::simulate()`] run scenarios with `explore`. The command line calls this at its start.
-pub fn install() {
-    trial_sim::world::director::nemesis::set_planner(planner::written_out);
-}

@@ -15,7 +15,6 @@ use trial_model::{museum::Museum, time::Instant};
 use trial_sim::{
     check::{Finding, Label},
     run::{Engine, Options, Run},
-    simulate,
 };
 
 use super::{
@@ -29,6 +28,7 @@ use super::{
 };
 use trial_sim::{check::Violation, judge::excuse::Excused};
 
+use crate::search::simulate;
 use crate::{
     explain::LaterFailure,
     report::campaign::{RUN_CRASH, RUN_DIFFERS, RUN_MEMORY, RUN_TIMEOUT},

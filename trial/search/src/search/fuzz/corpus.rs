@@ -8,7 +8,6 @@
 use std::{sync::Arc, time::Duration};
 
 use trial_model::time::Instant;
-use trial_sim::world::director::nemesis;
 
 use super::{
     area::Area,
@@ -25,6 +24,7 @@ use crate::scenario::{
     file::{Actor, Config},
     values::{Seed, Setting, Span},
 };
+use crate::search::written_out;
 
 /// The least settle phase of a varied scenario. A shrunk scenario has only the time that it needed itself,
 /// and its variations may need more.
@@ -143,12 +143,12 @@ impl CorpusStrategy {
     fn variation(&self, seed: u64, dice: &mut Dice) -> Option<Scenario> {
         let (kept, other) = (self.random_kept(dice)?, self.random_kept(dice)?);
         let mut varied = match dice.below(4) {
-            0 | 1 => nemesis::written_out(kept, seed),
+            0 | 1 => written_out(kept, seed),
             2 => {
                 let at =
                     Duration::from_millis(dice.between(1_000, FaultTargets::of(kept).chaos().max(1_001)));
                 let moment = Moment { feature: 0, at: Instant::ZERO + at, event: None };
-                mutant(&nemesis::written_out(kept, seed), moment, other, dice)
+                mutant(&written_out(kept, seed), moment, other, dice)
             }
             // The same faults in another cluster.
             _ => return Some(with(cluster(seed, self.options).0, kept.faults.iter().cloned())),
@@ -190,7 +190,7 @@ impl Strategy for CorpusStrategy {
         let (mut scenario, seed) = if let Some(nth) = self.waiting.pop() {
             let kept = &self.kept[nth];
             let seed = kept.seed.unwrap_or(Seed(1)).0;
-            (nemesis::written_out(kept, seed), seed)
+            (written_out(kept, seed), seed)
         } else {
             let varied = self.variation(seed, &mut Dice::new(seed, "corpus"));
             (varied.unwrap_or_else(|| draw(seed, self.options)), seed)

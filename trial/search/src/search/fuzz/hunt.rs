@@ -8,7 +8,7 @@ use std::{
 
 use cpu_time::ThreadTime;
 use trial_model::museum::{Bug, Museum};
-use trial_sim::{Engine, Options, Scenario, nth_seed, simulate};
+use trial_sim::{Engine, Options, Scenario, nth_seed};
 
 use super::{
     Shard, area,
@@ -16,6 +16,7 @@ use super::{
     corpus::Corpus,
     strategy::{RunFeedback, StrategyKind},
 };
+use crate::search::simulate;
 use crate::{
     museum,
     scenario::values::{BugName, Seed},

@@ -33,9 +33,7 @@ use trial_sim::{
     Engine, Options, Run, Scenario,
     check::{CATALOGUE, CheckInfo, Kind},
     run::FaultRecord,
-    simulate,
     simulate::branches::Branches,
-    world::director::nemesis,
 };
 
 pub use lab::SEEDS;
@@ -52,6 +50,8 @@ use lab::{Lab, WantedFailure};
 use second_cluster::on_both;
 use system::System;
 use trial_sim::judge::expectation::Expectation;
+
+use crate::search::{simulate, written_out};
 
 /// The measurement of the original strength may use the limits up to this share, in hundredths.
 const MEASURED: u32 = 15;
@@ -166,7 +166,7 @@ fn shrink_with(
 ) -> Result<Shrunk, Refusal> {
     let began = RealTime::now();
     let seed = scenario.seed.unwrap_or(Seed(1));
-    let mut before = nemesis::written_out(scenario, seed.0);
+    let mut before = written_out(scenario, seed.0);
     before.seed = Some(seed);
     before.schema = None;
     let written = serde_json::to_value(&before).unwrap_or_default();
