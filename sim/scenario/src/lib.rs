@@ -1,6 +1,7 @@
 //! The scenario file: the cluster, its clients, the faults and the checks of a run.
 //!
 //! - `file`: the structure of the file and its topology, with the help that editors show.
+//! - `reading`: from JSON values to these types.
 //! - `workload`: the actors, one file each. `transactions`: those of a producer.
 //! - `containers`: the images and volumes of programs.
 //! - `variables`: the values of the variables that programs get by name.
@@ -30,6 +31,7 @@
 //! - `min_insync`: which `min.insync.replicas` applies.
 
 pub mod file;
+pub mod reading;
 pub mod require;
 pub mod own_nodes;
 pub mod family;

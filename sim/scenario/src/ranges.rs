@@ -49,6 +49,6 @@ impl Scenario {
                 *place = range.drawn(seed).to_string().into();
             }
         }
-        serde_json::from_value(value).expect("a range stands only where a time may")
+        Scenario::from_json(&value).expect("a range stands only where a time may")
     }
 }

@@ -82,8 +82,8 @@ fn change(scenario: &mut Scenario, cluster: &ExistingCluster, notes: &mut Vec<St
         let names = [("user", &quota.user), ("client_id", &quota.client_id)];
         let names = names.into_iter().filter_map(|(key, name)| Some((key.to_owned(), name.clone()?.into())));
         let limits = quota.limits.iter().map(|(key, limit)| (key.clone(), clients::setting(limit)));
-        let new: Quota =
-            serde_json::from_value(names.chain(limits).collect()).map_err(|error| error.to_string())?;
+        let new: Quota = crate::scenario::part_from_json(&names.chain(limits).collect())
+            .map_err(|error| error.to_string())?;
         topology.quotas.retain(|old| (&old.user, &old.client_id) != (&new.user, &new.client_id));
         topology.quotas.push(new);
     }

@@ -49,8 +49,7 @@ pub fn prepare_kafka(
                 return Ok(());
             }
             tell(&format!("Kafka {} runs once, so that it starts faster from now on", kafka.version));
-            // A scenario is read from a value elsewhere. To read it from text, too, would take seconds to compile.
-            let scenario = serde_json::from_str(SCENARIO).and_then(serde_json::from_value);
+            let scenario = serde_json::from_str(SCENARIO).and_then(|value| Scenario::from_json(&value));
             let mut scenario: Scenario = scenario.expect("it is a scenario");
             scenario.kafka = Some(Kafka::of(&kafka.wanted));
             let mut world =

@@ -299,6 +299,11 @@ pub const UNCHECKED: &str = "the programs' results were not checked: there is no
 pub const INTERRUPTED: &str = "interrupted";
 
 impl Summary {
+    /// Reads a summary with the same code as [`json::parse`](crate::scenario::json::parse), so that it is compiled once.
+    pub fn from_json(value: &serde_json::Value) -> Result<Summary, String> {
+        serde_path_to_error::deserialize(value).map_err(|error| error.to_string())
+    }
+
     /// Summarizes `run`. The verdict compares it with what the scenario expects.
     pub fn of(scenario: &Scenario, run: &Run, around: &Circumstances) -> Summary {
         let (verdict, because) = judge(scenario, run, around);

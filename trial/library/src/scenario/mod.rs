@@ -25,4 +25,4 @@ pub use open::{UnusableScenario, open};
 pub use schema::schema;
 pub use shipped::{GATE_CLIENT, Shipped, shipped};
 pub use text::JsonLocation;
-pub use trial_sim::scenario::{Scenario, aliases, file, min_insync, values};
+pub use trial_sim::scenario::{Scenario, aliases, file, min_insync, reading::part_from_json, values};

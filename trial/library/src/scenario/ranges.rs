@@ -15,8 +15,7 @@ const TEXTS: [&str; 14] = [
 
 /// Writes the entries of `ranges` back into their places, so that `--set` can change them.
 pub(super) fn spell_out(root: &mut Value) {
-    let Some(Ok(ranges)) = root.get("ranges").map(|it| serde_json::from_value::<Vec<TimeRange>>(it.clone()))
-    else {
+    let Some(Ok(ranges)) = root.get("ranges").map(super::part_from_json::<Vec<TimeRange>>) else {
         return;
     };
     if ranges.iter().all(|it| root.pointer(&it.pointer()).is_some()) {

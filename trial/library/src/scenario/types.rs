@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use serde::{Deserialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_path_to_error::Segment;
 
@@ -17,12 +17,8 @@ const MOST: usize = 20;
 
 /// Converts the value to a scenario, or reports its type errors.
 pub fn scenario(value: &Value, root: JsonLocation<'_>, source: &str) -> Result<Scenario, Vec<Problem>> {
-    // Reading without a path is faster, but a second copy of all that code. A browser would have to load it.
-    let whole = match cfg!(target_family = "wasm") {
-        true => serde_path_to_error::deserialize(value).ok(),
-        false => Scenario::deserialize(value).ok(),
-    };
-    if let Some(scenario) = whole {
+    // Reading without a path is faster.
+    if let Ok(scenario) = Scenario::from_json(value) {
         return Ok(scenario);
     }
     // The entries of long lists are read one by one: serde stops at the first error, and reading everything again for

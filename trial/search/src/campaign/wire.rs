@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, ffi::OsString, time::Duration};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de::Error};
+use serde_json::Value;
 use trial_model::{event::EventKind, time::Instant};
 use trial_sim::simulate::branches::RunStart;
 
@@ -21,17 +22,17 @@ use crate::{
 #[serde(rename_all = "snake_case")]
 pub enum WorkerRequest {
     /// Run a scenario of the campaign.
-    Try(Box<Scenario>, Seed, Watched),
+    Try(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, Watched),
     /// The same as a branch of the trunk of its seed, if that is possible.
-    Branch(Box<Scenario>, Seed, Watched),
+    Branch(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, Watched),
     /// Run a scenario on the given engine, and return its whole summary.
-    Judge(Box<Scenario>, Seed, JudgeEngine),
+    Judge(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, JudgeEngine),
     /// Run a scenario with programs as `trial run` does, and write their logs into this bucket.
-    Report(Box<Scenario>, Seed, OsString),
+    Report(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, OsString),
     /// Find the wrong decision in a failing run.
-    Explain(Box<Scenario>, Seed),
+    Explain(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed),
     /// Shrink a failing scenario, within this many milliseconds.
-    Shrink(Box<Scenario>, u64),
+    Shrink(#[serde(deserialize_with = "scenario")] Box<Scenario>, u64),
 }
 
 /// True if the run records its coverage.
@@ -62,7 +63,7 @@ pub enum WorkerResponse {
     /// The result of a run.
     Tried(Box<RunOutcome>),
     /// The summary of a run, and the kind of its failure if it failed.
-    Judged(Box<Summary>, Option<String>),
+    Judged(#[serde(deserialize_with = "summary")] Box<Summary>, Option<String>),
     /// Why the run fails. `None` if it passes.
     Explained(Option<Explanation>),
     /// The shrunk scenario.
@@ -132,6 +133,7 @@ struct RunCoverage {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ShrunkScenario {
     /// The shrunk scenario.
+    #[serde(deserialize_with = "scenario")]
     pub scenario: Scenario,
     /// The number of runs that it took.
     pub runs: u64,
@@ -230,4 +232,13 @@ impl RunCoverage {
 
 fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
+}
+
+// These two types are large. Read directly from the text, each would need its code a second time.
+fn scenario<'de, D: Deserializer<'de>, T: From<Scenario>>(from: D) -> Result<T, D::Error> {
+    Scenario::from_json(&Value::deserialize(from)?).map(T::from).map_err(D::Error::custom)
+}
+
+fn summary<'de, D: Deserializer<'de>>(from: D) -> Result<Box<Summary>, D::Error> {
+    Summary::from_json(&Value::deserialize(from)?).map(Box::new).map_err(D::Error::custom)
 }

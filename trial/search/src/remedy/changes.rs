@@ -43,7 +43,7 @@ pub fn applied(scenario: &Scenario, proposals: &[Proposal]) -> Result<Changed, U
             Means::Value(knob, new) => {
                 let mut tree = value(&edited)?;
                 knob.places.iter().for_each(|place| relations::set(&mut tree, place, &knob.key, new));
-                edited = serde_json::from_value(tree).map_err(|_| Unchanged::NoPlace)?;
+                edited = Scenario::from_json(&tree).map_err(|_| Unchanged::NoPlace)?;
             }
         }
     }

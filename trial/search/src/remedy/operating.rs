@@ -37,7 +37,7 @@ impl Edit<'_> {
     fn everywhere(&mut self, mut change: impl FnMut(&mut serde_json::Map<String, Value>)) {
         let Ok(mut value) = serde_json::to_value(&*self.scenario) else { return };
         each_object(&mut value, &mut change);
-        if let Ok(changed) = serde_json::from_value(value) {
+        if let Ok(changed) = crate::scenario::Scenario::from_json(&value) {
             *self.scenario = changed;
         }
     }
@@ -104,7 +104,7 @@ impl Edit<'_> {
         self.everywhere(|it| {
             links.extend(
                 it.get("bandwidth")
-                    .and_then(|it| serde_json::from_value::<Bandwidth>(it.clone()).ok())
+                    .and_then(|it| crate::scenario::part_from_json::<Bandwidth>(it).ok())
                     .map(|it| it.0),
             );
         });

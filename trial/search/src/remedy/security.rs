@@ -104,7 +104,7 @@ pub(super) fn in_cluster(path: &[&str], value: &Value, scenario: &Scenario) -> O
         ["topology", "security", "acls"] => {
             let (old, new) = (
                 security.acls.clone().unwrap_or_default(),
-                serde_json::from_value::<Vec<Acl>>(value.clone()).ok()?,
+                crate::scenario::part_from_json::<Vec<Acl>>(value).ok()?,
             );
             let added = new.iter().filter(|it| !old.contains(it)).map(|it| format!("add {}", told(it)));
             let removed = old.iter().filter(|it| !new.contains(it)).map(|it| format!("remove {}", told(it)));

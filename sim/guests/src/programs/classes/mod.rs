@@ -72,7 +72,7 @@ fn archive(
         tell(&format!("{} runs once, so that its JVM starts faster from now on", java.program.name));
         training::run(
             java,
-            &Scenario { folder: scenario.folder.clone(), ..serde_json::from_value(about)? },
+            &Scenario { folder: scenario.folder.clone(), ..Scenario::from_json(&about)? },
             build,
         )
     })?;

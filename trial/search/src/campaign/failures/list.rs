@@ -127,7 +127,7 @@ impl KeptFailure {
         let is_required =
             |origin: &Origin| origin.bucket.iter().any(|it| it.split('/').next().is_some_and(is_requirement));
         let origin: Option<Origin> =
-            serde_json::from_value(origin).map_err(|why| format!("`origin`: {why}"))?;
+            crate::scenario::part_from_json(&origin).map_err(|why| format!("`origin`: {why}"))?;
         let origin = origin.filter(|it| it.bucket.is_some() || it.cause.is_some());
         Ok(origin.map(|origin| KeptFailure {
             name: name_of(file),

@@ -438,7 +438,8 @@ impl CampaignSummary {
         let told = given.flat_map(|ran| ran.against.iter().map(move |it| (ran, it)));
         told.map(|(ran, it)| {
             let Objection { requirement, runs, seed, headline } = it;
-            let needs_limit = serde_json::from_value::<Requirement>(requirement.as_str().into()).is_err();
+            let needs_limit =
+                crate::scenario::part_from_json::<Requirement>(&requirement.as_str().into()).is_err();
             let option = match requirement.strip_prefix(OF_EXCUSE) {
                 Some(name) => format!("`--no-excuse {name}`"),
                 None if needs_limit => {

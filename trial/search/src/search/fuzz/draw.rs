@@ -109,7 +109,7 @@ pub fn draw(seed: u64, options: DrawOptions) -> Scenario {
     let mut dice = Dice::new(seed, "nemesis");
     let nemesis = drawn_nemesis(&targets, options, &mut dice);
     scenario.nemesis =
-        serde_json::from_value(nemesis).expect("every drawn nemesis is a valid scenario value");
+        crate::scenario::part_from_json(&nemesis).expect("every drawn nemesis is a valid scenario value");
     let drawn = nemesis::written_out(&scenario, seed);
     if options.timed {
         return drawn;
@@ -213,8 +213,8 @@ pub(crate) fn unconditional_checks() -> impl Iterator<Item = &'static str> {
 
 /// These checks as the properties of a scenario.
 pub fn safety() -> Vec<Property> {
-    let named = unconditional_checks().map(|name| json!({ "check": name })).collect();
-    serde_json::from_value(named).expect("the names are those of the catalogue")
+    let named: serde_json::Value = unconditional_checks().map(|name| json!({ "check": name })).collect();
+    crate::scenario::part_from_json(&named).expect("the names are those of the catalogue")
 }
 
 /// Whether a scenario is valid and stays the same when it is written and read back.

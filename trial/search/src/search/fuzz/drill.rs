@@ -194,7 +194,7 @@ impl Drill {
         let faults = self
             .faults
             .into_iter()
-            .map(|it| serde_json::from_value(it).expect("a drill writes valid faults"));
+            .map(|it| crate::scenario::part_from_json(&it).expect("a drill writes valid faults"));
         with(with_asked_areas(&scenario, &shape, seed, options), faults)
     }
 }

@@ -85,7 +85,7 @@ fn draw(seed: u64, options: DrawOptions) -> Scenario {
     faults.extend(targets.chain("t", more, &FaultKind::SINGLE, dice));
     let mut scenario = serde_json::to_value(scenario).expect("a scenario can be written as JSON");
     slow_down(&mut scenario);
-    with(serde_json::from_value(scenario).expect("only numbers have changed"), faults)
+    with(Scenario::from_json(&scenario).expect("only numbers have changed"), faults)
 }
 
 /// Raises the settings of [`SHORTEST`], wherever they stand.

@@ -45,7 +45,7 @@ fn prune(scenario: &Scenario, root: &mut Value, path: &mut Vec<PathStep>) {
             }
             let Some(Value::Object(map)) = at(root, path) else { return };
             let Some(taken) = map.remove(key) else { continue };
-            if serde_json::from_value::<Scenario>(root.clone()).is_ok_and(|read| read == *scenario) {
+            if Scenario::from_json(root).is_ok_and(|read| read == *scenario) {
                 continue;
             }
             let Some(Value::Object(map)) = at(root, path) else { return };

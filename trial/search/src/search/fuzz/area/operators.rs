@@ -109,7 +109,7 @@ pub fn prepare_upgrade(scenario: &mut Scenario) {
     if scenario.topology.release_of(NodeId::broker(1)).least_segment_bytes() < least {
         let mut value = serde_json::to_value(&*scenario).expect("a scenario can be written as JSON");
         raise(&mut value, least);
-        *scenario = serde_json::from_value(value).expect("only numbers have changed");
+        *scenario = Scenario::from_json(&value).expect("only numbers have changed");
     }
 }
 
