@@ -61,9 +61,6 @@ pub use self::{
     zookeeper::{AppliedTransaction, SessionState, SyncKind, ZooKeeperCall, ZooKeeperRole},
 };
 
-/// An earlier name of [`EventNames`], so that code that uses it still compiles.
-pub use self::EventNames as Names;
-
 /// The names of partitions and nodes in a text. Topics have their names instead of ids, and clients have
 /// their names from the scenario.
 pub trait EventNames: Send {

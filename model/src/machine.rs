@@ -9,7 +9,7 @@ pub mod command;
 use alloc::{boxed::Box, vec::Vec};
 
 use self::command::NodeCommand;
-pub use crate::event::{HaltReason, HaltReason as Halt};
+pub use crate::event::HaltReason;
 use crate::{
     disk::{DiskReply, DiskWork},
     event::Event,
@@ -18,9 +18,6 @@ use crate::{
     time::{Instant, Now},
     units::{CorrelationId, NodeId, NodeSet},
 };
-
-/// The former name of [`DisconnectReason`].
-pub use self::DisconnectReason as Disconnect;
 
 /// What every process is given when it starts.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use alloc::{boxed::Box, sync::Arc};
 
-pub use crate::machine::{NodeSetup, NodeSetup as Setup};
+pub use crate::machine::NodeSetup;
 use crate::{
     admin::Admin,
     broker::{Broker, BrokerPast},

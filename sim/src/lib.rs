@@ -26,7 +26,7 @@ pub use trial_world as world;
 use trial_world::cpu;
 
 pub use family::trunk_seed;
-pub use judge::{history, mirror, require};
+pub use judge::{history, require};
 pub use run::{Engine, Options, Run, Scheduling};
 pub use scenario::{
     Scenario,

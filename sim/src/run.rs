@@ -30,14 +30,6 @@ pub enum Engine {
     Tasks(Scheduling),
 }
 
-impl Engine {
-    /// The former name of [`Engine::Tasks`].
-    #[allow(non_snake_case, reason = "it was a variant")]
-    pub const fn Madsim(scheduling: Scheduling) -> Engine {
-        Engine::Tasks(scheduling)
-    }
-}
-
 /// How to run a scenario.
 #[derive(Default)]
 pub struct Options {

@@ -56,9 +56,8 @@ test('bad input gets a clear error and no page', () => {
     [[foreign], /foreign\.json/],
     [[binary], /binary/],
     [[join(results.path, 'nowhere')], /nowhere/],
-    [['--window', '5s..3s'], /5s is later than 3s/],
-    [['--window', '900s..901s'], /no events in this window; the run ends at [\d.]+ s/],
-    [['--window', '5s'], /expected FROM\.\.TO/],
+    [['--from', '5s', '--to', '3s'], /--from 5s is after --to 3s/],
+    [['--from', '900s', '--to', '901s'], /no events in this window; the run ends at [\d.]+ s/],
     [['-o', '/dev/null/page.html'], /cannot be written.*-o/],
   ]) {
     const { status, stderr } = view(...words);

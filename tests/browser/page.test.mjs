@@ -234,7 +234,7 @@ test('damaged data and an old browser get a plain message', async () => {
 
 test('a page of a part says what it leaves out, and has the state from before', async () => {
   const page = join(results.path, 'part.html');
-  const { stderr } = results.trial('view', run, '--no-open', '-o', page, '--window', '4s..5s');
+  const { stderr } = results.trial('view', run, '--no-open', '-o', page, '--from', '4s', '--to', '5s');
   assert.match(stderr, /This page shows [\d,]+ of [\d,]+ events, from 4\.\d+ s to [45]\.\d+ s/);
   const tab = await browser.open(page, READY);
   assert.match(await tab.value('document.getElementById("notes").textContent'), /of [\d,]+ events.*--from/);

@@ -86,7 +86,7 @@ for (const page of pages) {
   await measure(page);
 }
 if (!pages.length) {
-  await make('40 s of the reference scenario', REFERENCE, '--window', '0s..40s');
+  await make('40 s of the reference scenario', REFERENCE, '--to', '40s');
   await make('the reference scenario', REFERENCE);
 }
 await browser.stop();

@@ -82,7 +82,7 @@ fn load(path: &str) -> Result<Subject, String> {
     match path {
         "drawn" => return Ok(Subject::Drawn(DrawOptions::default())),
         "transactions" => {
-            return Ok(Subject::Drawn(DrawOptions { transactions: true, ..DrawOptions::default() }));
+            return Ok(Subject::Drawn(DrawOptions::default().with_area("transactions")));
         }
         _ => {}
     }

@@ -32,9 +32,8 @@ use trial_search::{campaign, interrupt};
 pub use trial_search::{confirm, remedy, search, sweep};
 pub use trial_sim::{
     Action, Digest, Engine, Fault, Options, Run, Scenario, Scheduling, acted, check, clock, digest, director,
-    disk, engine, history, judge, latency, mirror, names, network, nth_seed, panics, require, run,
-    simulate::{self},
-    trace, world, world_event,
+    disk, engine, history, judge, latency, names, network, nth_seed, panics, require, run, simulate, trace,
+    world, world_event,
 };
 
 #[cfg(test)]

@@ -32,9 +32,6 @@ use crate::{
     system,
 };
 
-// Former names of public types, for programs that use them.
-pub use self::{CommandContext as Means, OrderReceiver as Orders, OrderSender as Hand};
-
 /// Why a node or cluster could not start, stopped by itself, or did not shut down cleanly.
 #[derive(Debug)]
 pub enum CommandError {

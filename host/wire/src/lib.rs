@@ -76,6 +76,3 @@ pub use throttle::new_requester;
 pub use topic_ids::{LearnedTopicIds, ListedTopicIds, cluster_id_of, random_cluster_id};
 pub use versions::{Listener, SupportedApi, between_nodes, supported};
 pub use vocabulary::{Api, KafkaError, UnknownName};
-
-// Former names.
-pub use self::{ClusterBook as Book, FrameError as Refused, ReceivedRequest as Asked, TopicNames as Names};

@@ -19,12 +19,6 @@ pub use crate::{
     protocol::NamedPartition,
 };
 
-// Earlier names of these types, so that code that uses them still compiles.
-pub use crate::command::{
-    ApplicationBehaviour as Application, CommitTiming as Commits, NodeCommand as Command,
-    TopicSubscription as Topics,
-};
-
 /// True if an error means that the client's metadata is wrong. Kafka: `InvalidMetadataException`.
 pub fn is_invalid_metadata(error: ErrorCode) -> bool {
     matches!(

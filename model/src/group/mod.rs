@@ -39,8 +39,6 @@ mod audit;
 #[cfg(test)]
 mod tests;
 
-pub use self::modern as consumer;
-
 use alloc::{collections::VecDeque, vec::Vec};
 use core::time::Duration;
 

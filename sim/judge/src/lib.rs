@@ -75,8 +75,6 @@ pub mod require;
 #[cfg(test)]
 pub mod testing;
 
-/// The former name of [`state`].
-pub use self::state as mirror;
 pub use self::{
     found::{Found, Name, Violation},
     inspector::Inspector,

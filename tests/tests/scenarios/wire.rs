@@ -72,7 +72,7 @@ fn drawn(part: u64) -> Result<(), Failed> {
     for index in part * AT_ONCE..(part + 1) * AT_ONCE {
         let seed = nth_seed(71, index);
         // Half of the clusters have consumer groups, since group members send the most kinds of request.
-        let taste = DrawOptions { groups: index % 2 == 0, ..DrawOptions::default() };
+        let taste = DrawOptions::default().with_area_if("groups", index % 2 == 0);
         let strategy = STRATEGIES[(index / 2 % STRATEGIES.len() as u64) as usize];
         same(&strategy.draws(taste, seed), seed)?;
     }

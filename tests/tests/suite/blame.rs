@@ -46,7 +46,7 @@ fn drawn_runs_have_no_wrong_decision() {
         [StrategyKind::Swarm, StrategyKind::Pct, StrategyKind::Story, StrategyKind::Uniform];
     let blamed = |index: u64| {
         let seed = nth_seed(37, index);
-        let options = DrawOptions { transactions: index.is_multiple_of(3), ..DrawOptions::default() };
+        let options = DrawOptions::default().with_area_if("transactions", index.is_multiple_of(3));
         blame(&STRATEGIES[index as usize % STRATEGIES.len()].draws(options, seed), seed, None)
     };
     assert_eq!((0..searched(8, 300)).filter_map(blamed).collect::<Vec<_>>(), [""; 0]);

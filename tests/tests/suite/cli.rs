@@ -308,7 +308,6 @@ fn json_is_json_and_the_engines_agree() {
     let direct = digest("direct", "json");
     assert_eq!(direct, digest("direct", "jsonl"));
     assert_eq!(direct, digest("tasks", "json"));
-    assert_eq!(direct, digest("madsim", "json"), "the engine's former name must still work");
 }
 
 #[test]

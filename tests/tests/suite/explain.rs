@@ -308,7 +308,7 @@ fn diff_takes_files_seeds_and_bugs() {
     for (args, why) in [
         (vec!["diff", FILE, &format!("{FILE}+truncate-to-local-hv")], "did you mean `truncate-to-local-hw`"),
         (vec!["diff", FILE, FILE, "--only", "leader_elected"], "did you mean `leader.elected`"),
-        (vec!["diff", FILE, FILE, "--state-at", "#99999999"], "there is no event #99999999"),
+        (vec!["diff", FILE, FILE, "--at", "#99999999"], "there is no event #99999999"),
     ] {
         let refused = trial(&args);
         assert_eq!(refused.status.code(), Some(2), "{args:?}");

@@ -97,7 +97,7 @@ fn every_command_writes_the_reports_that_it_lists() {
 /// Arguments for each command that has a result for programs. The others have one above.
 const WITH_FORMAT: [&[&str]; 18] = [
     &["list", "bugs"],
-    &["list", "properties"],
+    &["list", "checks"],
     &["list", "scenarios"],
     &["museum", "list"],
     &["museum", "show", "truncate-to-local-hw"],

@@ -162,7 +162,7 @@ fn invalid_options_are_refused_and_write_nothing() {
         &["fuzz", "--strategy", "corpus"],
         &["fuzz", "--nemesis", "heavy"],
         &["fuzz", "--with", "no-such-area"],
-        &["fuzz", "--with", "zookeeper", "--operators"],
+        &["fuzz", "--with", "zookeeper,operators"],
         &["fuzz", "no/such/file.scenario.json"],
     ] {
         let output = trial(&out, args);

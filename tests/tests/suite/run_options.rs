@@ -113,14 +113,10 @@ fn a_variable_reaches_the_programs_and_stays_out_of_the_repro() {
 }
 
 #[test]
-fn old_spellings_do_what_the_new_ones_do() {
+fn times_and_seeds_are_spelled_alike_in_all_commands() {
     let project = with_scenario(project!("options-spellings"));
-    for at in ["--at", "--state-at"] {
-        expect(&project, &format!("diff s s@2 {at} #999999"), 2, "--at: there is no event");
-    }
-    for range in ["--from 900s --to 901s", "--window 900s..901s"] {
-        expect(&project, &format!("view s --no-open {range}"), 2, "no events in this window");
-    }
+    expect(&project, "diff s s@2 --at #999999", 2, "--at: there is no event");
+    expect(&project, "view s --no-open --from 900s --to 901s", 2, "no events in this window");
     expect(&project, "view s --from 2s --to 1s", 2, "is after --to");
     for run in ["s@0xabc", "s --seed 0xabc", "s --base 0xabc"] {
         expect(&project, &format!("fuzz {run} --seeds 1"), 0, "2748");

@@ -377,7 +377,7 @@ fn median_finds_nothing(unsuccessful: u64, bases: u64) -> bool {
 
 /// The message for a search in which a run does not end.
 fn hangs(bug: Bug, groups: bool, (strategy, base): (StrategyKind, u64)) -> String {
-    let (bug, base, groups) = (bug.slug(), Seed(base), if groups { " --groups" } else { "" });
+    let (bug, base, groups) = (bug.slug(), Seed(base), if groups { " --with groups" } else { "" });
     format!(
         "a run with {bug} does not end\n\
          a campaign ends such a run and keeps it: \

@@ -21,7 +21,7 @@ const FAILURES: Writes = NoReport("`trial fuzz` writes reports about failures");
 const RECORDS: Writes =
     NoReport("`trial check` writes reports about what `trial serve --record` has recorded");
 
-/// The commands by task, in the order of `--help`.
+/// The commands by task, in the order of `trial help`.
 #[rustfmt::skip]
 pub const TASKS: &[(&str, &[Row])] = &[
     ("Start", &[

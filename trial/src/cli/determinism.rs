@@ -21,7 +21,6 @@ use trial_sim::{
 
 use super::{
     Common, Exit, Format, Output,
-    arguments::SeedArg,
     compare::{self, FirstDifference, InMemoryTrace},
     input, interrupt,
     launch::EngineName,
@@ -50,9 +49,6 @@ pub struct CheckDeterminism {
     /// Number of runs for each seed, in addition to one on the other engine.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(2..))]
     runs: u64,
-    /// Base from which the seeds are derived.
-    #[arg(long, default_value = "1", hide = true, conflicts_with = "seed")]
-    base: SeedArg,
     #[command(flatten)]
     pub options: RunOptions,
 }
@@ -115,7 +111,7 @@ fn check(it: &CheckDeterminism, common: &Common, output: &mut Output) -> Result<
         let mut scenario = input::load(&file, &it.options.set, output)?.scenario;
         it.options.apply(&mut scenario, output)?;
         let arguments = [vec![file.into_os_string()], it.options.arguments()].concat();
-        let base = it.options.seed.unwrap_or(it.base).0;
+        let base = it.options.seed.map_or(Seed(1), |seed| seed.0);
         let bar = progress::bar(it.seeds, progress::shown(common));
         bar.set_message(scenario.name.clone());
         let mut difference = None;

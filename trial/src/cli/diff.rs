@@ -33,7 +33,7 @@ pub struct Diff {
     b: String,
     /// Compare the states at this moment: a time such as 3.066s or an event such as #21338. Default: where the
     /// failing run went wrong, else the first difference.
-    #[arg(long, value_name = "T|#E", alias = "state-at")]
+    #[arg(long, value_name = "T|#E")]
     at: Option<Moment>,
     /// Of the events that only one run has, print only those of this kind.
     #[arg(long, value_name = "KIND", value_parser = kind)]

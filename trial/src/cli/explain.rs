@@ -48,6 +48,9 @@ use crate::{
     shown::ShowPath,
 };
 
+/// The chain of events that lead to the failure has at most this many.
+const CHAIN_EVENTS: usize = 14;
+
 /// Explain why a run fails: the events that led to the violation, and the wrong decision among them.
 #[derive(Args)]
 pub struct Explain {
@@ -62,11 +65,8 @@ pub struct Explain {
     id: Option<String>,
     #[command(flatten)]
     require: RequireArgs,
-    /// Print at most this many events.
-    #[arg(long, value_name = "N", default_value_t = 14, value_parser = clap::value_parser!(u16).range(3..=200), hide = true)]
-    depth: u16,
     /// Runs to fork at each event, to estimate how likely the failure was from there on; 0 turns this off.
-    #[arg(long, value_name = "N", default_value_t = 20, hide = true)]
+    #[arg(long, value_name = "N", default_value_t = 20)]
     forks: u16,
     /// Maximum number of variants to run to find out which faults the failure needs; 0 turns this off.
     #[arg(long, value_name = "N", default_value_t = 250)]
@@ -148,7 +148,6 @@ fn search_and_tell(
     let (scenario, seed) = (Arc::new(seeded.scenario), seeded.seed.0);
     let name = scenario.name.clone();
     let search = Search {
-        depth: usize::from(it.depth),
         forks: if look == Look::Mermaid { 0 } else { usize::from(it.forks) },
         runs: if look == Look::Mermaid { 0 } else { it.runs },
         ends: (!it.time.0.is_zero()).then(|| began + it.time.0),
@@ -354,7 +353,6 @@ fn nothing_to_explain(what: &str, scenario: &Scenario, seed: Seed, because: Opti
 /// What to search for, and until when.
 #[derive(Clone, Copy)]
 struct Search {
-    depth: usize,
     forks: usize,
     runs: u64,
     ends: Option<Instant>,
@@ -391,7 +389,7 @@ impl Search {
         answers: &Sender<Answer>,
     ) -> Result<(), SendError<Answer>> {
         let Some(case) = Case::of(scenario, seed).map(Arc::new) else { return answers.send(Answer::Passes) };
-        let (lines, check) = (case.chain(self.depth), case.violation.check);
+        let (lines, check) = (case.chain(CHAIN_EVENTS), case.violation.check);
         answers.send(Answer::Case(case.clone(), lines.clone()))?;
         if let Some(history) = case.record_history(scenario, seed) {
             answers.send(Answer::Record(Box::new(history)))?;

@@ -33,7 +33,6 @@ pub enum EngineName {
     #[default]
     Direct,
     /// Each node is an async task, and a seeded scheduler chooses the order of ready tasks.
-    #[value(alias = "madsim")]
     Tasks,
 }
 

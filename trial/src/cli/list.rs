@@ -34,7 +34,6 @@ pub struct List {
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum ListedKind {
     /// Checks, for `properties` and `expect`.
-    #[value(alias = "properties")]
     Checks,
     /// Requirements, for `require` and `--require`.
     Requirements,

@@ -14,7 +14,7 @@ use crate::shown::ShowPath;
 /// `trial man --dir ~/.local/share/man/man1` installs them: `man trial-run` then shows the page of `trial run`.
 #[derive(Args)]
 pub struct Manual {
-    /// The command that the page describes, such as `run` or `museum bench`. Default: trial itself.
+    /// The command that the page describes, such as `run` or `museum show`. Default: trial itself.
     command: Vec<String>,
     /// Write the pages of all commands to this directory.
     #[arg(long, value_name = "DIR", conflicts_with = "command")]

@@ -6,6 +6,7 @@
 // For all subcommands.
 mod commands;
 mod command_line;
+mod help;
 
 mod output;
 mod reports;
@@ -91,7 +92,7 @@ use reports::{ReportArg, ReportKind};
 
 /// Trial runs a whole Kafka cluster in a simulation, breaks it, and repeats each failure from its seed.
 #[derive(Parser)]
-#[command(name = "trial", version, max_term_width = 100, after_help = exit::meanings())]
+#[command(name = "trial", version, max_term_width = 100)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -267,7 +268,12 @@ pub fn main() -> ExitCode {
 
 /// Reads the arguments. The second result has a warning for each option that the command has no use for.
 fn parsed(arguments: impl Iterator<Item = OsString>) -> Result<(Cli, Vec<String>), clap::Error> {
+    let arguments: Vec<OsString> = arguments.collect();
     let mut command = command_line();
+    if arguments.last().is_some_and(|last| last == "help") {
+        let template = help::all_commands(&command);
+        command = command.help_template(template);
+    }
     let matches = command.try_get_matches_from_mut(arguments)?;
     let mut cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     let warnings = drop_useless_options(&matches, &mut cli.common);

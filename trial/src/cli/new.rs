@@ -25,53 +25,59 @@ const ENDING: &str = ".scenario.json";
 /// Where a repository keeps the JSON Schema, relative to its root.
 const SCHEMA: &str = "scenarios/schema/scenario-v1.json";
 
-/// Create a scenario file from a template, for your program, or for a cluster that you have.
-///
-/// `--from` takes the files that describe your cluster, or their folder: a server.properties, a compose file or an .env
-/// file, manifests (Strimzi, Confluent for Kubernetes, StatefulSets, kustomize), Helm values, the output of `kafka-topics
-/// --describe`, and the settings of clients (producer.properties, Spring's application.yml). With HOST:PORT it asks a
-/// running cluster for its brokers, racks, topics, replicas, quotas, ACLs and settings; it reads no records and changes
-/// nothing. No password, key or token goes into the scenario. `--from` also copies a scenario: a file, or a name from
-/// `trial list scenarios`.
-///
-/// With a load, the services of a compose file run, too: `trial new shop --from compose.yaml --post
-/// http://api:8000/orders order.json --arrives "psql -h db -Atc 'select id from orders'"`.
+const OUTAGE: &str = "To test an outage";
+const CLUSTER: &str = "To test your cluster";
+const PROGRAM: &str = "To test your program";
+const FROM: &str = "\
+A file or folder that describes your cluster. Can be repeated.
+- server.properties, a compose file, an .env file, Helm values
+- manifests: Strimzi, Confluent for Kubernetes, StatefulSets, kustomize
+- the output of `kafka-topics --describe`
+- client configs: producer.properties, Spring's application.yml
+With HOST:PORT, Trial asks a running cluster for its brokers, racks, topics, replicas, quotas, ACLs and configs. It reads no \
+records and changes nothing. No password, key or token goes into the scenario.
+With a scenario's file, or a name from `trial list scenarios`, Trial copies that scenario";
+
+/// Create a scenario file for an outage, or for your cluster, your program or your stack.
 #[derive(Args)]
 #[command(group(clap::ArgGroup::new("commands").args(["program", "run", "from"]).multiple(true)))]
 pub struct New {
-    /// Name or file of the new scenario: `my-test`, `scenarios/my-test.scenario.json`. An existing file is not
-    /// overwritten without `--force`.
+    /// Name or file of the new scenario: `my-test`, or `scenarios/my-test.scenario.json`.
+    #[arg(value_name = "NAME")]
     file: PathBuf,
-    /// Overwrite the scenario and the files beside it.
+    /// Overwrite the scenario and the files beside it, if they exist.
     #[arg(long)]
     force: bool,
-    /// The template to use.
-    #[arg(long, value_enum, default_value_t = Template::LeaderCrash, conflicts_with = "StackOptions")]
+
+    #[arg(long, value_name = "NAME", value_enum, default_value_t = Template::LeaderCrash, conflicts_with = "StackOptions")]
+    #[arg(help = Template::help(), hide_possible_values = true, hide_default_value = true, help_heading = OUTAGE)]
     template: Template,
-    /// The cluster to describe, or the scenario to copy. Can be repeated for several files.
-    #[arg(long, value_name = "FILE|HOST:PORT", conflicts_with = "template")]
+
+    #[arg(long, value_name = "FILE|HOST:PORT", conflicts_with = "template", help = FROM, help_heading = CLUSTER)]
     from: Vec<PathBuf>,
     /// Further files for `--from`, as in `--from deploy/*.yaml`.
     #[arg(value_name = "FILE", requires = "from")]
     more: Vec<PathBuf>,
     /// Client configs for a cluster that requires TLS or SASL: the file that Kafka's CLI tools take, or that of kcat.
-    #[arg(long, value_name = "FILE", requires = "from")]
+    #[arg(long, value_name = "FILE", requires = "from", help_heading = CLUSTER)]
     command_config: Option<PathBuf>,
     /// The version of Bitnami's chart that the Helm values are for, such as 26.8.5. Default: that of Chart.yaml, or a guess.
-    #[arg(long, value_name = "VERSION", requires = "from")]
+    #[arg(long, value_name = "VERSION", requires = "from", help_heading = CLUSTER)]
     chart_version: Option<clusters::ChartVersion>,
     /// The active profiles of a Spring application. Default: `spring.profiles.active`.
-    #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "from")]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "from", help_heading = CLUSTER)]
     profile: Vec<String>,
-    /// Your own program, such as "python app.py", to run in the simulation under random faults. Can be repeated.
-    #[arg(long, value_name = "COMMAND", conflicts_with = "template")]
+
+    /// The command that starts your program. It runs in the simulation, under random faults. Can be repeated.
+    #[arg(long, value_name = "COMMAND", conflicts_with = "template", help_heading = PROGRAM)]
     program: Vec<String>,
-    /// The command that judges the result of the programs by its exit code.
-    #[arg(long, value_name = "COMMAND", requires = "commands")]
-    verify: Option<String>,
-    /// A topic that the programs read. A producer of Trial's writes to it. Can be repeated.
-    #[arg(long, value_name = "TOPIC", requires = "commands")]
+    /// A topic that your program reads. Trial produces records to it. Can be repeated.
+    #[arg(long, value_name = "TOPIC", requires = "commands", help_heading = PROGRAM)]
     input: Vec<String>,
+    /// A command that checks the result at the end of a run. The run fails unless it exits with 0.
+    #[arg(long, value_name = "COMMAND", requires = "commands", help_heading = PROGRAM)]
+    verify: Option<String>,
+
     #[command(flatten)]
     stack: StackOptions,
 }
@@ -86,13 +92,13 @@ impl New {
 /// A scenario to start from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Template {
-    /// The leader crashes while records are being produced. An event triggers the fault.
+    /// A leader crashes while records are being produced.
     LeaderCrash,
     /// All brokers lose power at the same time.
     PowerLoss,
-    /// A rack loses its power: which further fault loses records?
+    /// A rack loses its power.
     RackOutage,
-    /// A network partition separates the active controller from the others.
+    /// A network partition isolates the active controller.
     Controllers,
     /// An unsafe configuration that must fail a check.
     Lesson,
@@ -101,6 +107,15 @@ enum Template {
 }
 
 impl Template {
+    /// The help of `--template`, with a line for each. Clap's own list would put all options of the command into its long layout.
+    fn help() -> String {
+        let values = Template::value_variants().iter().filter_map(ValueEnum::to_possible_value);
+        values.fold("The outage to start from. Default: leader-crash.".into(), |help, value| {
+            let about = value.get_help().map(ToString::to_string).unwrap_or_default();
+            format!("{help}\n- {}: {about}", value.get_name())
+        })
+    }
+
     /// The text of the file, with `@NAME@` in place of the scenario's name.
     const fn text(self) -> &'static str {
         match self {

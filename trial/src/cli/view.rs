@@ -48,9 +48,6 @@ pub struct View {
     /// Do not open the page in a browser.
     #[arg(long)]
     no_open: bool,
-    /// Show only this part of the run: 3s..5s.
-    #[arg(long, value_name = "FROM..TO", value_parser = window, hide = true, conflicts_with_all = ["from", "to"])]
-    window: Option<Window>,
     /// Show the run from this time on.
     #[arg(long, value_name = "T")]
     from: Option<Span>,
@@ -73,21 +70,8 @@ impl View {
     fn window(&self) -> Option<Window> {
         let at = |time: Option<Span>, otherwise| time.map_or(otherwise, |time| Instant(time.nanos()));
         let range = Window { from: at(self.from, Window::ALL.from), to: at(self.to, Window::ALL.to) };
-        self.from.or(self.to).map(|_| range).or(self.window)
+        self.from.or(self.to).map(|_| range)
     }
-}
-
-fn window(text: &str) -> Result<Window, String> {
-    let expected = "expected FROM..TO, such as 3s..5s, 3s.. or ..5s";
-    let (from, to) = text.split_once("..").ok_or(expected)?;
-    let at = |text: &str, otherwise| match text {
-        "" => Ok(otherwise),
-        text => {
-            text.parse::<Span>().map(|span| Instant(span.nanos())).map_err(|why| format!("{why}; {expected}"))
-        }
-    };
-    let window = Window { from: at(from, Window::ALL.from)?, to: at(to, Window::ALL.to)? };
-    if window.from > window.to { Err(format!("{from} is later than {to}")) } else { Ok(window) }
 }
 
 /// A page that is written.
@@ -256,19 +240,4 @@ pub fn open_in_browser(what: &OsStr) -> bool {
         return false;
     };
     command.arg(what).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().is_ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_window_has_two_ends() {
-        let second = Instant(1_000_000_000);
-        assert_eq!(window("1s..2s"), Ok(Window { from: second, to: Instant(2_000_000_000) }));
-        assert_eq!(window("1s.."), Ok(Window { from: second, ..Window::ALL }));
-        assert_eq!(window("..1s"), Ok(Window { to: second, ..Window::ALL }));
-        assert_eq!(window("2s..1s"), Err("2s is later than 1s".into()));
-        assert!(window("1s").expect_err("it has one end").contains("3s..5s"));
-    }
 }

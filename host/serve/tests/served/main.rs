@@ -6,7 +6,6 @@ mod scraping;
 mod admission;
 mod cluster;
 mod existing;
-mod exports;
 mod faults;
 mod files;
 mod followers;

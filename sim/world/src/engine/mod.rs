@@ -5,6 +5,3 @@
 
 pub mod direct;
 pub mod tasks;
-
-/// An alias of [`tasks`] for callers that use its former name.
-pub use tasks as madsim;

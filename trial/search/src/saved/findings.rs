@@ -109,7 +109,7 @@ impl CampaignDir {
         }
         let build = origin::build_entries(&self.build, &scenario);
         scenario.origin = Some(Origin {
-            found_by: Some(format!("trial fuzz --base {}", base_text(Seed(campaign.base)))),
+            found_by: Some(format!("trial fuzz --seed {}", base_text(Seed(campaign.base)))),
             seed: Some(Seed(best.seed)),
             index: Some(best.index),
             build,

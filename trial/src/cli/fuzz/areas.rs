@@ -8,13 +8,11 @@ use clap::{
 use crate::search::fuzz::{Area, Areas};
 
 const WITH: &str = "with";
+/// A hidden flag for `--with transactions`. Users have copies of `deploy/trained/build` that give it.
+const TRANSACTIONS: &str = "transactions";
 
-/// The areas that the command line asks for, with `--with` or with the hidden flag of an area.
+/// The areas that the command line asks for.
 pub struct AreaArgs(pub Areas);
-
-fn with_flags() -> impl Iterator<Item = &'static Area> {
-    Area::ALL.iter().copied().filter(|area| area.has_flag)
-}
 
 impl Args for AreaArgs {
     fn augment_args(command: Command) -> Command {
@@ -29,9 +27,8 @@ impl Args for AreaArgs {
             .value_delimiter(',')
             .value_parser(PossibleValuesParser::new(Area::ALL.iter().map(value)))
             .action(ArgAction::Append);
-        let flags = with_flags()
-            .map(|area| Arg::new(area.name).long(area.name).hide(true).action(ArgAction::SetTrue));
-        command.args([with].into_iter().chain(flags).map(|arg| arg.conflicts_with("files")))
+        let flag = Arg::new(TRANSACTIONS).long(TRANSACTIONS).hide(true).action(ArgAction::SetTrue);
+        command.args([with, flag].map(|arg| arg.conflicts_with("files")))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -43,7 +40,9 @@ impl FromArgMatches for AreaArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<AreaArgs, clap::Error> {
         let named =
             matches.get_many::<String>(WITH).into_iter().flatten().filter_map(|name| Area::named(name));
-        Ok(AreaArgs(named.chain(with_flags().filter(|area| matches.get_flag(area.name))).collect()))
+        Ok(AreaArgs(
+            named.chain(Area::named(TRANSACTIONS).filter(|_| matches.get_flag(TRANSACTIONS))).collect(),
+        ))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {

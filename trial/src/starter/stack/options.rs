@@ -5,16 +5,16 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args};
 use trial_sim::scenario::values::Span;
 
-const SERVICES: &str = "Services";
-const LOAD: &str = "Load";
-const DESTINATIONS: &str = "Where the load must arrive";
+const SERVICES: &str = "To test your stack: the services of its compose file";
+const LOAD: &str = "To test your stack: the load";
+const DESTINATIONS: &str = "To test your stack: where the load must arrive";
 
 // With any of these, the services of a compose file run as programs.
 #[derive(Args, Default, PartialEq)]
 #[command(group(ArgGroup::new("sender").multiple(true)))]
 #[command(group(ArgGroup::new("destination").multiple(true).requires("sender")))]
 pub struct StackOptions {
-    /// Run the services of the compose file, not only its cluster. `--program` and each option below imply it.
+    /// Run the services of the compose file, not only its cluster. `--program` and each option below do so, too.
     #[arg(long, requires = "from", help_heading = SERVICES)]
     stack: bool,
     /// A local command for a service. A name that the compose file lacks is an application on the host: it finds the

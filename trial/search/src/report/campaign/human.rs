@@ -14,10 +14,6 @@ const COLUMNS: usize = 100;
 /// With fewer runs than this, most rare events are missing by chance, so missing events are not listed.
 const ENOUGH_RUNS: u64 = 100;
 
-/// The former name of [`text`], for programs that use it.
-#[doc(hidden)]
-pub use text as told;
-
 /// A line for each kind of failure, the most important first, followed by the report of the first one. `place` is the
 /// directory that contains the buckets.
 pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {

@@ -18,9 +18,6 @@ use serde::{Deserialize, Serialize};
 use trial_model::event::EventKind;
 use trial_sim::judge::served::RequestCounts;
 
-/// Former names of public types, for programs that use them.
-#[doc(hidden)]
-pub use self::{CampaignSettings as What, JoinError as Unlike, ScenarioRuns as Ran, ShrinkResult as Cut};
 pub use join::{JoinError, join};
 
 use super::{

@@ -209,7 +209,10 @@ mod tests {
         let is_planned = |seed: &u64| {
             let (transactions, zookeeper, operators) =
                 (seed.is_multiple_of(2), seed % 10 == 1, seed % 10 == 2);
-            let options = DrawOptions { transactions, zookeeper, operators, ..DrawOptions::default() };
+            let options = DrawOptions::default()
+                .with_area_if("transactions", transactions)
+                .with_area_if("zookeeper", zookeeper)
+                .with_area_if("operators", operators);
             draw(*seed, options)
                 .faults
                 .iter()

@@ -268,7 +268,8 @@ mod tests {
     #[test]
     fn proposals_fit_the_taste() {
         let corpus = Corpus::of(kept(40));
-        let options = DrawOptions { groups: true, unlimited: true, wire: true, ..DrawOptions::default() };
+        let options =
+            DrawOptions { unlimited: true, wire: true, ..DrawOptions::default() }.with_area("groups");
         for (_, it) in proposed(&mut CorpusStrategy::new(options, &corpus, series(1, 1)), 60) {
             assert!(!FaultTargets::of(&it).members().is_empty() && it.wire == Some(true));
             assert_eq!(it.properties, safety());

@@ -35,7 +35,7 @@ mod tests {
     fn some_clusters_create_topics_and_wait_between_assignments() {
         let (mut creates, mut waits) = (0, 0);
         for index in 0..400 {
-            let scenario = draw(nth_seed(5, index), DrawOptions { groups: true, ..DrawOptions::default() });
+            let scenario = draw(nth_seed(5, index), DrawOptions::default().with_area("groups"));
             let config = &scenario.topology.broker_config;
             let has = |key: &str, value: &str| config.get(key).is_some_and(|it| it.0 == value);
             creates += u32::from(has("auto.create.topics.enable", "true"));

@@ -17,9 +17,7 @@ use trial_sim::{
 
 use super::{
     altering,
-    area::{
-        Area, Areas, Drawing, Stage, costs, damage, groups, operators, quotas, racks, transactions, zookeeper,
-    },
+    area::{Area, Areas, Drawing, Stage, groups, transactions, zookeeper},
     cleaning, defaults,
     dice::Dice,
     faults::FaultTargets,
@@ -50,26 +48,8 @@ pub struct DrawOptions {
     pub unlimited: bool,
     /// How short the cluster's timeouts are.
     pub tempo: Tempo,
-    /// Has no effect.
-    pub corner: Option<std::convert::Infallible>,
     /// The areas that every cluster has; otherwise some have each.
     pub areas: Areas,
-    /// The same as `groups` in `areas`.
-    pub groups: bool,
-    /// The same as `transactions` in `areas`.
-    pub transactions: bool,
-    /// The same as `damage` in `areas`.
-    pub damage: bool,
-    /// The same as `costs` in `areas`.
-    pub costs: bool,
-    /// The same as `racks` in `areas`.
-    pub racks: bool,
-    /// The same as `quotas` in `areas`.
-    pub quotas: bool,
-    /// The same as `zookeeper` in `areas`.
-    pub zookeeper: bool,
-    /// The same as `operators` in `areas`.
-    pub operators: bool,
     /// Whether every message is encoded in Kafka's wire format.
     pub wire: bool,
 }
@@ -77,17 +57,20 @@ pub struct DrawOptions {
 impl DrawOptions {
     /// Whether every cluster has an area.
     pub fn has(self, area: &Area) -> bool {
-        let fields = [
-            (self.groups, &groups::AREA),
-            (self.transactions, &transactions::AREA),
-            (self.damage, &damage::AREA),
-            (self.costs, &costs::AREA),
-            (self.racks, &racks::AREA),
-            (self.quotas, &quotas::AREA),
-            (self.zookeeper, &zookeeper::AREA),
-            (self.operators, &operators::AREA),
-        ];
-        self.areas.has(area) || fields.iter().any(|(is_set, of)| *is_set && of.name == area.name)
+        self.areas.has(area)
+    }
+
+    /// These options, with which every cluster also has the area of this name. Panics if there is no such area.
+    #[must_use]
+    pub fn with_area(self, name: &str) -> DrawOptions {
+        let area = Area::named(name).unwrap_or_else(|| panic!("there is no area `{name}`"));
+        DrawOptions { areas: self.areas.with(area), ..self }
+    }
+
+    /// The same as [`with_area`](Self::with_area) if `is_wanted`, and otherwise these options.
+    #[must_use]
+    pub fn with_area_if(self, name: &str, is_wanted: bool) -> DrawOptions {
+        if is_wanted { self.with_area(name) } else { self }
     }
 
     /// The options for one seed of a campaign.
@@ -516,17 +499,21 @@ mod tests {
                     timed: index % 6 == 0,
                     unlimited: index % 5 == 0,
                     tempo: [Tempo::Usual, Tempo::Brisk][(index % 7 % 2) as usize],
-                    areas: Area::named("mirror").filter(|_| index % 13 == 0).into_iter().collect(),
-                    groups: index % 2 == 0,
-                    transactions: index % 9 < 2,
-                    damage: index % 7 == 0,
-                    costs: index % 11 == 0,
-                    zookeeper: index % 17 == 0,
-                    operators: index % 19 == 0,
-                    racks: index % 11 == 0,
-                    quotas: index % 11 == 0,
+                    areas: [
+                        ("mirror", index % 13 == 0),
+                        ("groups", index % 2 == 0),
+                        ("transactions", index % 9 < 2),
+                        ("damage", index % 7 == 0),
+                        ("costs", index % 11 == 0),
+                        ("zookeeper", index % 17 == 0),
+                        ("operators", index % 19 == 0),
+                        ("racks", index % 11 == 0),
+                        ("quotas", index % 11 == 0),
+                    ]
+                    .into_iter()
+                    .filter_map(|(name, is_wanted)| Area::named(name).filter(|_| is_wanted))
+                    .collect(),
                     wire: index % 11 == 0,
-                    corner: None,
                 },
             );
             assert!(scenario.nemesis.is_none(), "every fault is written out");
@@ -564,7 +551,7 @@ mod tests {
     fn no_member_commits_every_record_on_a_slow_disk_or_network() {
         let (mut waits, mut slow) = (0, 0);
         for index in 0..400 {
-            let scenario = draw(nth_seed(3, index), DrawOptions { groups: true, ..DrawOptions::default() });
+            let scenario = draw(nth_seed(3, index), DrawOptions::default().with_area("groups"));
             let topology = &scenario.topology;
             let is_slow = topology.disk != Disk::default() || topology.network != Network::default();
             let scenario = serde_json::to_value(&scenario).expect("the value can be written as JSON");

@@ -278,7 +278,7 @@ mod tests {
 
     #[test]
     fn every_drill_has_the_groups_and_transactions_that_the_campaign_asks_for() {
-        let options = DrawOptions { groups: true, transactions: true, ..DrawOptions::default() };
+        let options = DrawOptions::default().with_area("groups").with_area("transactions");
         for seed in 0..100 {
             let workload = draw(seed, options).workload;
             let is_member = |actor: &Actor| matches!(actor, Actor::Consumer(it) if it.group.is_some());

@@ -205,10 +205,6 @@ strategies! {
 }
 
 impl StrategyKind {
-    /// The former name of [`StrategyKind::Tour`].
-    #[allow(non_upper_case_globals, reason = "it was a variant")]
-    pub const Sprint: StrategyKind = StrategyKind::Tour;
-
     /// Starts this strategy for a series. It begins with `corpus` and without results of earlier runs.
     pub fn begin(self, options: DrawOptions, corpus: &Corpus, series: Series) -> Box<dyn Strategy> {
         let uniform = matches!(self, StrategyKind::Uniform | StrategyKind::Ambush);
@@ -244,7 +240,6 @@ impl FromStr for StrategyKind {
     type Err = String;
     fn from_str(text: &str) -> Result<StrategyKind, String> {
         let named = StrategyKind::ALL.iter().copied().find(|kind| kind.name() == text);
-        let named = named.or((text == "sprint").then_some(StrategyKind::Sprint));
         named.ok_or_else(|| format!("there is no strategy `{text}`; the strategies are {}", Self::names()))
     }
 }

@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn no_turn_takes_away_an_area_that_the_campaign_asks_for() {
-        let all = tours(DrawOptions { operators: true, ..DrawOptions::default() }, 16);
+        let all = tours(DrawOptions::default().with_area("operators"), 16);
         assert!(all.iter().all(|it| !it.topology.has_zookeeper()));
         assert!(all.iter().any(|it| operators::AREA.fits(it)));
     }

@@ -18,7 +18,6 @@ pub static AREA: Area = Area {
     title: "costs",
     help: "Threads, queues and costs of requests.",
     one_in: 8,
-    has_flag: true,
     excludes: &[],
     dice: "threads",
     stage: Stage::Cluster,

@@ -24,7 +24,6 @@ pub static AREA: Area = Area {
     title: "damaged files",
     help: "Damaged files of a broker.",
     one_in: 12,
-    has_flag: true,
     excludes: &[],
     dice: "damage",
     stage: Stage::Last,
@@ -94,7 +93,7 @@ mod tests {
     fn some_clusters_have_damaged_files_or_all_of_them() {
         let mut drawn = BTreeSet::new();
         for (damage, expected) in [(false, 5..=40), (true, 200..=200)] {
-            let options = DrawOptions { damage, ..DrawOptions::default() };
+            let options = DrawOptions::default().with_area_if("damage", damage);
             let mut damaged = 0;
             for index in 0..200 {
                 let scenario = draw(nth_seed(1, index), options);

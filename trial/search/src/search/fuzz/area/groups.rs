@@ -34,7 +34,6 @@ pub static AREA: Area = Area {
     title: "groups",
     help: "Consumer groups.",
     one_in: 6,
-    has_flag: true,
     excludes: &[],
     dice: "groups",
     stage: Stage::Clients,

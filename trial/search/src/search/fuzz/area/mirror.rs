@@ -32,7 +32,6 @@ pub static AREA: Area = Area {
     title: "a mirror",
     help: "A second cluster with MirrorMaker 2, and sometimes a failover.",
     one_in: 16,
-    has_flag: false,
     excludes: &[
         (&super::security::AREA, "security needs a single cluster"),
         (&super::shares::AREA, "a random share group needs a single cluster"),
@@ -171,7 +170,8 @@ mod tests {
     use crate::search::fuzz::{Areas, DrawOptions, cluster, draw::is_sound};
 
     fn drawn(index: u64, areas: Areas) -> Scenario {
-        let options = DrawOptions { areas, transactions: index.is_multiple_of(3), ..DrawOptions::default() };
+        let options = DrawOptions { areas, ..DrawOptions::default() }
+            .with_area_if("transactions", index.is_multiple_of(3));
         cluster(nth_seed(8, index), options).0
     }
 

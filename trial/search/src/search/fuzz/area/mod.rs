@@ -53,8 +53,6 @@ pub struct Area {
     pub help: &'static str,
     /// One in this many clusters has it, if the campaign does not ask for it.
     pub one_in: u64,
-    /// Whether a hidden flag with its name is an alias of `--with`.
-    pub has_flag: bool,
     /// The areas that no cluster can have beside it, each with the reason.
     pub excludes: &'static [(&'static Area, &'static str)],
     /// The name of its random numbers. No other part of the draw uses them.

@@ -42,7 +42,6 @@ pub static AREA: Area = Area {
     title: "operators",
     help: "An operator who moves replicas and logs, changes voters and settings, and upgrades.",
     one_in: 8,
-    has_flag: true,
     excludes: &[],
     dice: "operators",
     stage: Stage::Cluster,
@@ -325,8 +324,7 @@ mod tests {
 
     #[test]
     fn every_kind_of_work_is_drawn() {
-        let drawn =
-            (0..200).map(|seed| draw(seed, DrawOptions { operators: true, ..DrawOptions::default() }));
+        let drawn = (0..200).map(|seed| draw(seed, DrawOptions::default().with_area("operators")));
         let all: String = drawn.map(|it| serde_json::to_string(&it).expect("a scenario is JSON")).collect();
         let kinds = "reassign cancel_reassignment evacuate spread unregister_broker alter_brokers move_log fail_dir \
                      add_controller remove_controller replace_controller upgrade upgrade_feature";

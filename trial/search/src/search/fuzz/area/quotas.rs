@@ -21,7 +21,6 @@ pub static AREA: Area = Area {
     title: "quotas",
     help: "Quotas of clients.",
     one_in: 8,
-    has_flag: true,
     excludes: &[],
     dice: "quotas",
     stage: Stage::Cluster,

@@ -18,7 +18,6 @@ pub static AREA: Area = Area {
     title: "racks",
     help: "Brokers in racks.",
     one_in: 8,
-    has_flag: true,
     excludes: &[],
     dice: "racks",
     stage: Stage::Cluster,

@@ -33,7 +33,6 @@ pub static AREA: Area = Area {
     title: "security",
     help: "TLS, SASL and ACLs, with credentials that end or are rotated.",
     one_in: 10,
-    has_flag: false,
     excludes: &[(&zookeeper::AREA, "security works only under KRaft")],
     dice: "security",
     stage: Stage::Last,

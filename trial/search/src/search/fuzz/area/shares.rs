@@ -18,7 +18,6 @@ pub static AREA: Area = Area {
     title: "share groups",
     help: "A share group, with locks that end and records that fail.",
     one_in: 10,
-    has_flag: false,
     excludes: &[(&zookeeper::AREA, "share groups work only under KRaft")],
     dice: "shares",
     stage: Stage::Last,

@@ -37,7 +37,6 @@ pub static AREA: Area = Area {
     title: "transactions",
     help: "Transactional producers, read_committed consumers and processors.",
     one_in: 6,
-    has_flag: true,
     excludes: &[],
     dice: "has transactions",
     stage: Stage::Clients,
@@ -256,7 +255,7 @@ mod tests {
 
     #[test]
     fn every_cluster_has_transactions_if_the_campaign_asks_for_them() {
-        let options = DrawOptions { transactions: true, ..DrawOptions::default() };
+        let options = DrawOptions::default().with_area("transactions");
         let (mut rivals, mut hits) = (0, 0);
         for index in 0..300 {
             let kind = [StrategyKind::Swarm, StrategyKind::Story, StrategyKind::Pct, StrategyKind::Tour];

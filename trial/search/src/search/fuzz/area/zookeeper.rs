@@ -33,7 +33,6 @@ pub static AREA: Area = Area {
     title: "ZooKeeper",
     help: "ZooKeeper in place of controllers.",
     one_in: 8,
-    has_flag: true,
     excludes: &[(&operators::AREA, "operators work only under KRaft")],
     dice: "zookeeper",
     stage: Stage::Cluster,
@@ -236,7 +235,7 @@ mod tests {
 
     #[test]
     fn every_cluster_has_zookeeper_on_request() {
-        let options = DrawOptions { zookeeper: true, ..DrawOptions::default() };
+        let options = DrawOptions::default().with_area("zookeeper");
         assert!((0..100).all(|index| draw(nth_seed(3, index), options).topology.has_zookeeper()));
     }
 }

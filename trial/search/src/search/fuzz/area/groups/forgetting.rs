@@ -52,7 +52,7 @@ mod tests {
     fn only_clusters_with_groups_have_groups_deleted() {
         let deletes =
             |it: &AdminAction| matches!(it, AdminAction::DeleteGroup(_) | AdminAction::DeleteOffsets(_));
-        let options = DrawOptions { groups: true, ..DrawOptions::default() };
+        let options = DrawOptions::default().with_area("groups");
         let drawn = (0..200).map(|index| draw(nth_seed(1, index), options));
         let deleted = drawn.filter(|it| it.admin_actions().any(deletes));
         let deleted = deleted.inspect(|it| assert!(is_sound(it), "{it:?}")).count();

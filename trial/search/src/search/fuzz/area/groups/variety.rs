@@ -72,8 +72,7 @@ mod tests {
     fn some_groups_have_both_protocols_or_a_pattern() {
         let (mut mixed, mut with_pattern) = (0, 0);
         for index in 0..80 {
-            let mut scenario =
-                cluster(nth_seed(1, index), DrawOptions { groups: true, ..DrawOptions::default() }).0;
+            let mut scenario = cluster(nth_seed(1, index), DrawOptions::default().with_area("groups")).0;
             let group: Vec<_> =
                 members(&mut scenario).filter(|it| it.group.as_deref() == Some("group")).collect();
             let modern = group.iter().filter(|it| it.config.is("group.protocol", "consumer")).count();

@@ -48,7 +48,7 @@ mod tests {
             _ => false,
         };
         for (transactions, expected) in [(false, 0..=0), (true, 30..=80)] {
-            let options = DrawOptions { transactions, ..DrawOptions::default() };
+            let options = DrawOptions::default().with_area_if("transactions", transactions);
             let drawn = (0..200).map(|index| draw(nth_seed(1, index), options));
             let impatient = drawn.filter(|it| it.workload.iter().any(waits)).count();
             assert!(expected.contains(&impatient), "{impatient} of 200");

@@ -234,7 +234,7 @@ mod tests {
 
     #[test]
     fn campaigns_with_transactions_draw_all_kinds_of_processors() {
-        let options = DrawOptions { transactions: true, ..DrawOptions::default() };
+        let options = DrawOptions::default().with_area("transactions");
         let all: Vec<Processor> = (0..300).flat_map(|index| drawn(index, options)).collect();
         let many = |is: fn(&Processor) -> bool| all.iter().filter(|it| is(it)).count();
         assert!((90..200).contains(&all.len()), "{} of 300", all.len());

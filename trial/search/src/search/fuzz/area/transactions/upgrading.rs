@@ -37,7 +37,7 @@ mod tests {
     #[test]
     fn only_campaigns_with_transactions_have_this_operator() {
         for (transactions, expected) in [(false, 0..=0), (true, 30..=80)] {
-            let options = DrawOptions { transactions, ..DrawOptions::default() };
+            let options = DrawOptions::default().with_area_if("transactions", transactions);
             let drawn = (0..200).map(|index| draw(nth_seed(1, index), options));
             let changed = drawn
                 .filter(|it| it.workload.iter().any(|actor| actor.name() == "upgrader"))
