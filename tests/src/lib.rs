@@ -1,12 +1,13 @@
 //! Helpers of the tests: find, load and run the repository's scenarios.
 
 pub mod junit;
+pub mod museum;
 pub mod project;
 
 use std::path::{Path, PathBuf};
 
-use trial::judge::expectation::Expectation;
-use trial::{Engine, Options, Run, Scenario, trace::Golden};
+use trial::{Engine, Options, Run, Scenario};
+use trial_sim::{judge::expectation::Expectation, trace::Golden};
 
 // Tests simulate with the program's allocator.
 #[global_allocator]

@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import subprocess
-import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -89,15 +88,6 @@ def test_a_topic_may_be_too_small_for_the_records_of_the_audit(folder: Path) -> 
         folder, "no_sequence_reuse", "fixed", faults=[], topology={"controllers": 1, "brokers": 1, "topics": [topic]}
     )
     assert "PASS" in it.trial("run it")
-
-
-def test_the_gate_has_its_client_without_a_checkout() -> None:
-    with tempfile.TemporaryDirectory() as outside:
-        folder = Path(outside, "work")
-        folder.mkdir()
-        assert re.search(
-            r"no_stalls none, only faults \S+ \S+ ok", Witness(folder).trial("museum gate gate/no_stalls", 1)
-        )
 
 
 def test_a_requirement_without_its_limits_says_what_it_needs(folder: Path) -> None:

@@ -18,11 +18,9 @@ use std::{
     },
 };
 
-use trial::{
-    Engine, Options, Scenario, Scheduling,
-    fuzz::{DrawOptions, StrategyKind},
-    nth_seed, scenario, simulate,
-};
+use trial::{Engine, Options, Scenario, Scheduling, nth_seed, simulate};
+use trial_library::scenario;
+use trial_search::search::fuzz::{DrawOptions, StrategyKind};
 
 /// How often a check fired, and the first time it did.
 struct Finding {

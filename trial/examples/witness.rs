@@ -7,14 +7,10 @@
 
 use std::{collections::BTreeMap, path::Path, process::ExitCode};
 
-use trial::{
-    Engine, Options, Scenario,
-    fuzz::{DrawOptions, draw},
-    nth_seed,
-    scenario::values::{BugName, CheckName, Seed},
-    simulate,
-};
+use trial::{Engine, Options, Scenario, nth_seed, simulate};
+use trial_library::scenario::values::{BugName, CheckName, Seed};
 use trial_model::museum::Bug;
+use trial_search::search::fuzz::{DrawOptions, draw};
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -80,7 +76,7 @@ fn keep(out: &Path, check: &str, bug: Bug, scenario: &Scenario) -> std::io::Resu
     let mut scenario = scenario.clone();
     scenario.seed = scenario.seed.or(Some(Seed(1)));
     if let Ok(check) = trial_library::names::check_name(check) {
-        scenario.properties = vec![trial::scenario::file::Property {
+        scenario.properties = vec![trial_library::scenario::file::Property {
             check,
             topic: None,
             event: None,
@@ -91,6 +87,6 @@ fn keep(out: &Path, check: &str, bug: Bug, scenario: &Scenario) -> std::io::Resu
     }
     let dir = out.join(check);
     std::fs::create_dir_all(&dir)?;
-    let text = trial::shrink::written(&scenario);
+    let text = trial_search::search::shrink::written(&scenario);
     std::fs::write(dir.join(format!("{}.repro.json", bug.slug())), text)
 }

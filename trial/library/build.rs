@@ -24,7 +24,6 @@ fn main() -> io::Result<()> {
     let text: String = files.iter().map(|(name, text)| format!("{name}\0{text}\0")).collect();
     let packed = miniz_oxide::deflate::compress_to_vec(text.as_bytes(), 8);
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets it"));
-    fs::write(out.join("client.py"), fs::read(folder.join("gate/client.py"))?)?;
     fs::write(out.join("scenarios"), packed)
 }
 

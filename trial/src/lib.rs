@@ -1,40 +1,54 @@
 //! Trial runs a whole Kafka cluster on a simulated network and disk, breaks it, checks it, and replays it bit
 //! for bit.
 //!
-//! This crate is the program. It also exports the names of the crates below it: `trial_sim` simulates and judges,
-//! `trial_library` loads scenarios and explains runs, `trial_search` looks for failures and remedies, and `trial_pages` makes
-//! the pages. Its own parts, in reading order:
-//!
-//! - `museum` tells the stories of planted bugs, and shows that every check can fail.
-//! - `live` works with clusters on real sockets.
-//! - `report` draws plots as PNG, `view` has the page of a campaign, `studio` a web server.
-//! - `saved` keeps results on the disk, `inspect` looks into runs, and `starter` writes a first scenario.
-//! - `cli` reads the command line and prints.
+//! This page lists the whole public API: [`scenario::open`] reads a [`Scenario`], and [`simulate()`] runs it and returns a [`Run`].
+//! `docs/guides/library.md` has examples, and names what is public in `trial_serve` and `trial_model`. All other names of
+//! Trial's crates are internal, and may change in any commit.
 
-pub mod museum;
+// The public API: what `docs/guides/library.md` shows, and the types that it needs.
+pub use trial_model::{
+    museum::{Bug, Museum},
+    time::Instant,
+};
+pub use trial_sim::{
+    Action, Digest, Engine, Fault, Options, Run, Scenario, Scheduling,
+    check::Violation,
+    nth_seed,
+    simulate::simulate,
+    trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
+};
+
+/// Reads scenarios.
+pub mod scenario {
+    pub(crate) use trial_library::scenario::*;
+    pub use trial_library::scenario::{
+        UnusableScenario,
+        diagnostic::Problem,
+        load::{Change, load},
+        open,
+    };
+}
+
+// The program, in reading order. Only `main.rs` and Trial's own tests use the two modules that are `pub`.
+// Clusters on real sockets.
+#[doc(hidden)]
 pub mod live;
-pub mod report;
-pub mod view;
-pub mod studio;
+// Plots as PNG, the page of a campaign, and the studio's web server.
+mod report;
+mod view;
+mod studio;
+// Results on the disk, looks into runs, and first scenarios.
 mod saved;
 mod inspect;
 mod starter;
+// Reads the command line and prints.
+#[doc(hidden)]
 pub mod cli;
 
-pub use explain::diff;
-pub use live::{faults as real, recording};
-pub use museum::gate;
-pub use search::{bucket, bucket::Signature, fuzz, shrink, simulate};
-use trial_library::{escape, scenario::json, shown};
-pub use trial_library::{explain, export, plot, scenario, story};
-pub use trial_pages::{lesson, picture, site};
-use trial_search::{campaign, interrupt};
-pub use trial_search::{confirm, remedy, search, sweep};
-pub use trial_sim::{
-    Action, Digest, Engine, Fault, Options, Run, Scenario, Scheduling, acted, check, clock, digest, director,
-    disk, engine, history, judge, latency, names, network, nth_seed, panics, require, run, simulate, trace,
-    world, world_event,
-};
+// The parts of the crates below that the program uses.
+use trial_library::{bucket, escape, explain, export, plot, scenario::json, shown, story};
+use trial_pages::{lesson, picture, site};
+use trial_search::{campaign, confirm, interrupt, remedy, search, sweep};
 
 #[cfg(test)]
 #[global_allocator]

@@ -11,7 +11,8 @@ use std::{
     time::Duration,
 };
 
-use trial::{Engine, Options, Scenario, scenario};
+use trial::{Engine, Options, Scenario};
+use trial_library::scenario;
 
 /// A row of the table: its name, and what it runs.
 struct Row {

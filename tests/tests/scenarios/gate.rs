@@ -8,14 +8,16 @@ use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
 use libtest_mimic::{Failed, Trial};
 use serde_json::json;
-use trial::{
-    Engine, Options, Scenario, Scheduling,
+use trial::{Engine, Options, Scenario, Scheduling, scenario::Change};
+use trial_sim::{
     check::{self, CATALOGUE, Need},
-    museum::gate::{self, WitnessProblem},
     require::REQUIREMENTS,
-    scenario::Change,
 };
-use trial_tests::{has_second_engine, load, root, scenario_files, searched, seed_of};
+use trial_tests::{
+    has_second_engine, load,
+    museum::gate::{self, WitnessProblem},
+    root, scenario_files, searched, seed_of,
+};
 
 const OTHER_SEEDS: u64 = 3;
 
@@ -141,7 +143,7 @@ fn every_file_is_a_witness() -> Result<(), Failed> {
     Ok(())
 }
 
-/// Runs `trial museum gate` on a directory with copies of some witnesses; returns exit code, stdout and
+/// Runs `cargo museum gate` on a directory with copies of some witnesses; returns exit code, stdout and
 /// stderr.
 fn command(name: &str, checks: &[&str], more: &[&str]) -> Result<(Option<i32>, String, String), Failed> {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("gate").join(name);
@@ -151,8 +153,8 @@ fn command(name: &str, checks: &[&str], more: &[&str]) -> Result<(Option<i32>, S
         let file = format!("{check}.scenario.json");
         fs::copy(root().join("scenarios/gate").join(&file), dir.join(&file))?;
     }
-    let mut command = Command::new(env!("CARGO_BIN_EXE_trial-under-test"));
-    let output = command.args(["museum", "gate"]).arg(&dir).args(more).output()?;
+    let mut command = Command::new(env!("CARGO_BIN_EXE_museum"));
+    let output = command.arg("gate").arg(&dir).args(more).output()?;
     let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
     Ok((output.status.code(), text(output.stdout), text(output.stderr)))
 }

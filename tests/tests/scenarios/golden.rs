@@ -14,7 +14,8 @@ use std::{
 };
 
 use libtest_mimic::{Failed, Trial};
-use trial::{Engine, Options, Run, Scenario, Scheduling, require::REQUIREMENTS, simulate};
+use trial::{Engine, Options, Run, Scenario, Scheduling, simulate};
+use trial_sim::require::REQUIREMENTS;
 use trial_tests::{
     accepts_new_texts, has_second_engine, load, name_of, root, run_with_golden, scenario_files, seed_of,
     verdict,

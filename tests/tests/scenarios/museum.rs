@@ -58,7 +58,7 @@ fn check(path: &std::path::Path) -> Result<(), Failed> {
     };
     let plain = run(Museum::CLOSED);
     verdict(&scenario, &plain)?;
-    if trial::museum::unfixed().contains(&bug) {
+    if trial_library::museum::unfixed().contains(&bug) {
         let is_shown = !plain.against.is_empty();
         return if is_shown {
             Ok(())

@@ -5,13 +5,10 @@
 //! version lacks would show.
 
 use libtest_mimic::{Failed, Trial};
-use trial::{
-    Engine, Options, Run, Scenario, Scheduling, nth_seed,
-    scenario::values::BugName,
-    search::fuzz::{DrawOptions, StrategyKind},
-    simulate,
-};
+use trial::{Engine, Options, Run, Scenario, Scheduling, nth_seed, simulate};
+use trial_library::scenario::values::BugName;
 use trial_model::museum::Bug;
+use trial_search::search::fuzz::{DrawOptions, StrategyKind};
 use trial_tests::{load, name_of, scenario_files, searched, seed_of};
 
 /// How many random clusters one test runs.

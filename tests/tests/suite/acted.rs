@@ -1,17 +1,16 @@
 //! A run records the settings that act, and its report and its story name those on the way to the failure.
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Run, Scenario,
-    acted::{PASSIVE, SettingScope, recorded_keys},
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::{
     report::{Summary, human, summary::Circumstances},
-    simulate,
     story::{Ending, Story},
 };
 use trial_model::config::{
     BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, SecurityConfig,
     TopicConfig, ZooKeeperConfig,
 };
+use trial_sim::acted::{PASSIVE, SettingScope, recorded_keys};
 
 const BASE: &str = r#"{ "version": 1, "name": "acted",
   "topology": { "controllers": 1, "brokers": 3, "controller_config": {},

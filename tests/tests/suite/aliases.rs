@@ -1,7 +1,8 @@
 //! The standard names of scenario keys mean the same as the stored ones.
 
 use serde_json::{Value, json};
-use trial::scenario::{Change, load, plain, requirement, schema};
+use trial::scenario::{Change, load};
+use trial_library::scenario::{plain, requirement, schema};
 
 const STANDARD: &str = r#"{
     "version": 1,

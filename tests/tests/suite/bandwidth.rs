@@ -2,20 +2,19 @@
 
 use std::time::Duration;
 
-use trial::{
-    Engine, Options, Scheduling,
+use trial::{Engine, Options, Scheduling, simulate};
+use trial_library::scenario::file::Direction::{self, In, Out};
+use trial_model::{
+    machine::{Channel, Outgoing},
+    time::Instant,
+    units::NodeId,
+};
+use trial_sim::{
     latency::Latency,
     network::{
         FaultId, InterfaceLimit, LinkFault, LinkFaultKind, MessageFault, Network, NetworkConfig, Segment,
         StreamEnd,
     },
-    scenario::file::Direction::{self, In, Out},
-    simulate,
-};
-use trial_model::{
-    machine::{Channel, Outgoing},
-    time::Instant,
-    units::NodeId,
 };
 
 const SECOND: u64 = 1_000_000_000;

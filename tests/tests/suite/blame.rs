@@ -1,13 +1,10 @@
 //! `explain` blames no node that keeps Kafka's rules. A false blame would give a failure another name, and with it a
 //! second bucket.
 
-use trial::{
-    Scenario,
-    explain::{Case, recorded, setup_of, suspects},
-    fuzz::{DrawOptions, StrategyKind},
-    nth_seed,
-};
+use trial::{Scenario, nth_seed};
+use trial_library::explain::{Case, recorded, setup_of, suspects};
 use trial_model::time::Instant;
+use trial_search::search::fuzz::{DrawOptions, StrategyKind};
 use trial_tests::{load, root, searched, seed_of};
 
 fn kept(name: &str) -> Scenario {

@@ -3,15 +3,15 @@
 use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
-use trial::{
-    Engine, Options, Run, Scenario, Scheduling,
+use trial::{Engine, Options, Run, Scenario, Scheduling, simulate};
+use trial_library::scenario;
+use trial_model::{event::Event, time::Instant, units::NodeId};
+use trial_sim::{
     director::nemesis,
     names::RunNames,
-    scenario, simulate,
     trace::{Reader, Step},
     world_event::WorldEvent,
 };
-use trial_model::{event::Event, time::Instant, units::NodeId};
 
 /// What has happened to broker-1 and controller-1 from the fault on.
 #[derive(Clone, Default)]

@@ -10,9 +10,9 @@ use std::{
     time::Duration,
 };
 
-use trial::{
-    Digest, Engine, Options, Scenario, explain::CauseRecorder, nth_seed, simulate, trace::JsonLines,
-};
+use trial::{Digest, Engine, Options, Scenario, nth_seed, simulate};
+use trial_library::explain::CauseRecorder;
+use trial_sim::trace::JsonLines;
 use trial_tests::{root, scenario, searched, seed_of};
 
 /// How many seeds each test uses.
@@ -52,7 +52,7 @@ fn another_seed_gives_another_run() {
 
 #[test]
 fn the_scheduler_changes_nothing() {
-    use trial::engine::tasks::Scheduling;
+    use trial_sim::engine::tasks::Scheduling;
 
     let scenario = short();
     for index in 0..seeds() {
@@ -72,7 +72,7 @@ fn the_scheduler_changes_nothing() {
 /// stay the same.
 #[test]
 fn an_idle_node_changes_nothing() {
-    use trial::scenario::file::{Actor, Admin};
+    use trial_library::scenario::file::{Actor, Admin};
 
     // Random faults choose among all clients and could hit the added one, so there is no nemesis here.
     let quiet = Scenario { nemesis: None, ..short() };
@@ -114,7 +114,7 @@ impl Write for Text {
 /// All results of a run as text, and its trace.
 fn observed(scenario: &Scenario, threads: bool, stop_at_first: bool) -> (String, Vec<u8>) {
     let text = Text::default();
-    let readers: Vec<Box<dyn trial::trace::Reader>> = vec![Box::new(JsonLines::new(text.clone()))];
+    let readers: Vec<Box<dyn trial_sim::trace::Reader>> = vec![Box::new(JsonLines::new(text.clone()))];
     let options = Options { engine: Engine::Direct, threads, stop_at_first, readers, ..Options::default() };
     let mut run = simulate(scenario, seed_of(scenario), options);
     assert!(!run.kept(), "the scenario must violate a check");

@@ -3,17 +3,17 @@
 use std::sync::mpsc;
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Run, Scenario,
-    judge::differences::DIFFERENCES,
-    scenario, simulate,
-    trace::{InputKind, Reader, Step, names::RunNames, world_event::WorldEvent},
-};
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::scenario;
 use trial_model::{
     event::{Event, EventKind},
     protocol::ApiKey,
     time::Instant,
     units::NodeId,
+};
+use trial_sim::{
+    judge::differences::DIFFERENCES,
+    trace::{InputKind, Reader, Step, names::RunNames, world_event::WorldEvent},
 };
 use trial_tests::root;
 
@@ -237,7 +237,8 @@ fn the_manual_has_every_known_difference() {
 
 /// Whether a known difference keeps the run from passing.
 fn is_in_doubt(scenario: &Scenario, run: &Run) -> bool {
-    trial::report::summary::untested(scenario, run).is_some_and(|why| why.contains("Kafka could break it"))
+    trial_library::report::summary::untested(scenario, run)
+        .is_some_and(|why| why.contains("Kafka could break it"))
 }
 
 fn announced(scenario: &Scenario) -> String {

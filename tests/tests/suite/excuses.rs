@@ -3,8 +3,10 @@
 use std::{fs, path::Path, process::Command};
 
 use serde_json::{Value, json};
-use trial::{Options, Run, check::Kind, scenario, scenario::values::BugName, simulate};
+use trial::{Options, Run, simulate};
+use trial_library::scenario::{self, values::BugName};
 use trial_model::museum::{Bug, Museum};
+use trial_sim::check::Kind;
 use trial_tests::{load, root, searched, seed_of};
 
 fn planted(scenario: &trial::Scenario, bug: Bug) -> Run {
@@ -44,7 +46,7 @@ fn beside_a_move(scenario: &trial::Scenario, throttle: Option<&str>) -> Option<t
 #[test]
 fn a_throttled_move_hides_no_bug_that_keeps_another_topic_from_recovering() {
     let is_liveness =
-        |bug: &&Bug| trial::check::info(bug.caught_by()).is_some_and(|it| it.kind == Kind::Liveness);
+        |bug: &&Bug| trial_sim::check::info(bug.caught_by()).is_some_and(|it| it.kind == Kind::Liveness);
     let mut caught = 0;
     for bug in Bug::ALL.iter().filter(is_liveness).step_by(searched(9, 1) as usize) {
         let file = root().join(format!("scenarios/museum/{}.scenario.json", BugName(*bug)));

@@ -8,16 +8,14 @@ use std::{
 };
 
 use serde_json::json;
-use trial::{
-    Engine, Options, Scenario,
+use trial::{Engine, Options, Scenario, scenario::Change, simulate};
+use trial_library::{
     explain::{
         Case, Limits, Look, Mistake, Told,
         diff::{Moment, Side, State, compare},
         event_text, fork_seed, needed, recorded, setup_of, show, suspects, turned,
     },
     museum::{Story, stories, story},
-    scenario::Change,
-    simulate,
 };
 use trial_model::{museum::Bug, time::Instant};
 use trial_tests::{load, root, scenario, scenario_files, searched, seed_of};
@@ -25,7 +23,7 @@ use trial_tests::{load, root, scenario, scenario_files, searched, seed_of};
 fn planted(slug: &str) -> (Scenario, u64) {
     let mut scenario = scenario(&format!("museum/{slug}"));
     let bug = Bug::from_slug(slug).expect("the slug names a planted bug");
-    scenario.plant.push(trial::scenario::values::BugName(bug));
+    scenario.plant.push(trial_library::scenario::values::BugName(bug));
     let seed = seed_of(&scenario);
     (scenario, seed)
 }
@@ -144,7 +142,7 @@ fn a_fork_equals_the_run_up_to_its_moment_and_can_be_repeated() {
     let seed = seed_of(&scenario);
     let at = Instant(3_000_000_000);
     let fork = |nth| {
-        let scribe = trial::explain::CauseRecorder::new();
+        let scribe = trial_library::explain::CauseRecorder::new();
         let run = simulate(
             &scenario,
             seed,
@@ -457,7 +455,7 @@ fn a_long_run_is_recorded_in_part_and_explained_alike() {
     topic.name = "busy".into();
     scenario.topology.topics.push(topic);
     let mut busy = scenario.workload[0].clone();
-    if let trial::scenario::file::Actor::Producer(producer) = &mut busy {
+    if let trial_library::scenario::file::Actor::Producer(producer) = &mut busy {
         (producer.name, producer.topic, producer.rate) =
             ("busy".into(), "busy".into(), "3000/s".parse().expect("is a rate"));
     }

@@ -59,20 +59,11 @@ const REPORTING: [(&[&str], i32, bool); 18] = [
     (&["remedy", "outages/power-loss", "--time", "1ms"], 3, true),
     (&["fuzz", "small.scenario.json", "--seeds", "2"], 0, true),
     (&["merge", "target/trial/fuzz/latest"], 0, true),
-    (&["museum", "gate", "witness"], 1, true),
-    (
-        &["museum", "bench", "truncate-to-local-hw", "--bases", "1", "--budget", "1ms", "--shrink", "0s"],
-        0,
-        true,
-    ),
 ];
 
 #[test]
 fn every_command_writes_the_reports_that_it_lists() {
     let dir = folder("reports");
-    fs::create_dir(dir.join("witness")).expect("a folder for a witness");
-    let witness = trial_tests::root().join("scenarios/gate/no_duplicates.scenario.json");
-    fs::copy(witness, dir.join("witness/no_duplicates.scenario.json")).expect("the witness can be copied");
     for (args, code, is_verdict) in REPORTING {
         let reports = ["junit:a.xml", "md:a.md", "json:a.json", "github:a.txt"];
         let reports: Vec<&str> = reports.iter().flat_map(|report| ["--report", report]).collect();
@@ -120,7 +111,7 @@ const WITH_FORMAT: [&[&str]; 18] = [
 fn json_is_one_document_and_jsonl_one_a_line() {
     let dir = folder("json");
     done(&dir, &["run", "small.scenario.json"]);
-    let each = REPORTING.iter().map(|(args, ..)| *args).filter(|args| args[0] != "museum");
+    let each = REPORTING.iter().map(|(args, ..)| *args);
     for args in WITH_FORMAT.into_iter().chain(each) {
         let printed = text(&done(&dir, &[args, &["--format", "json"]].concat()).stdout);
         serde_json::from_str::<Value>(&printed)

@@ -8,8 +8,9 @@ use std::{
 
 use trial::{
     Scenario,
-    scenario::{Change, load, notes},
+    scenario::{Change, load},
 };
+use trial_library::scenario::notes;
 
 const BASE: &str = include_str!("scenario_errors/base.scenario.json");
 const SMALL: &str = include_str!("cli/small.scenario.json");
@@ -74,7 +75,7 @@ fn retention_in_hours_gives_way_to_smaller_units_as_in_kafka() {
             format!(r#""broker_config": {{ {all} }}, "node_config": {{ "broker-2": {{ {own} }} }},"#);
         let text = BASE.replace(r#""broker_config": { "replica.lag.time.max.ms": 500 },"#, &config);
         let broker = trial_model::units::NodeId::broker(2);
-        trial::simulate::broker_config(&loaded(&text).topology, broker).get("log.retention.ms")
+        trial_sim::simulate::broker_config(&loaded(&text).topology, broker).get("log.retention.ms")
     };
     let (hours, minutes) = (r#""log.retention.hours": 168"#, r#""log.retention.minutes": 5"#);
     assert_eq!(retention(hours, "").as_deref(), Some("604800000"));
@@ -132,11 +133,6 @@ fn every_file_may_have_a_byte_order_mark_and_comments() {
     fs::write(&summary, format!("\u{feff}// saved again\r\n{text}")).expect("is written");
     let output = trial(&dir, &["merge", "out/fuzz/latest"]);
     assert!(output.status.success(), "{}", both(&output));
-
-    let results = r#"{ "truncate-to-local-hw": { "swarm": { "found_of": [5, 5], "median_cpu_s": 1.5 } }, }"#;
-    fs::write(dir.join("results.json"), utf16(results)).expect("is written");
-    let output = trial(&dir, &["museum", "page", "--results", "results.json"]);
-    assert!(both(&output).contains("1.5"), "{}", both(&output));
 }
 
 #[test]
@@ -172,7 +168,6 @@ fn a_mistake_in_any_file_has_its_line() {
             "line 2: the nemesis has no kind of fault to choose from",
         ),
         (&["run", "it.scenario.json", "--nemesis", "havy"], "unknown nemesis `havy`"),
-        (&["museum", "page", "--results", "resutls.json"], "there is no file resutls.json"),
         (&["check", "unpacked"], "trace.jsonl.zst is missing: pack trace.jsonl again"),
         (&["run", "it.scenario.json", "--seed", "\u{1b}[31m7\n::error::x"], "␛[31m7␊::error::x"),
     ] {

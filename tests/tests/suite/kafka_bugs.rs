@@ -2,16 +2,13 @@
 
 use std::sync::{Arc, Mutex};
 
-use trial::{
-    Options, Run,
-    scenario::{self, Change},
-    simulate,
-    trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
-};
+use trial::{Options, Run, scenario::Change, simulate};
+use trial_library::scenario;
 use trial_model::{
     event::{Event, EventKind},
     time::Instant,
 };
+use trial_sim::trace::{Reader, Step, names::RunNames, world_event::WorldEvent};
 use trial_tests::root;
 
 /// All events of a run: the kind, the node and the text.

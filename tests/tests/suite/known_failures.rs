@@ -11,7 +11,9 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use trial::{Options, check::Violation, explain::name_of_violation};
+use trial::Options;
+use trial_library::explain::name_of_violation;
+use trial_sim::check::Violation;
 
 const FUZZ: &str = "fuzz it.scenario.json --seeds 1 --jobs 1 --shrink-time 0s";
 

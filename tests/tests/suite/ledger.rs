@@ -6,19 +6,19 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Run, Scenario,
-    judge::ledger::{ConsumedState as Consumed, ProducedState as Produced},
-    names::RunNames,
-    require::REQUIREMENTS,
-    trace::{Reader, Step},
-    world_event::WorldEvent,
-};
+use trial::{Options, Run, Scenario};
 use trial_model::{
     event::Event,
     rng::Rng,
     time::Instant,
     units::{Offset, TopicPartition},
+};
+use trial_sim::{
+    judge::ledger::{ConsumedState as Consumed, ProducedState as Produced},
+    names::RunNames,
+    require::REQUIREMENTS,
+    trace::{Reader, Step},
+    world_event::WorldEvent,
 };
 use trial_tests::searched;
 

@@ -1,4 +1,6 @@
-//! Trial as a library: the first example of `docs/guides/library.md`, and what the page promises of its functions.
+//! Trial as a library: the examples of `docs/guides/library.md`, and what the page promises of its functions.
+
+mod serve;
 
 use std::time::Duration;
 
@@ -14,13 +16,51 @@ fn a_crash_of_the_leader_loses_no_record() {
 }
 
 #[test]
-fn the_page_shows_the_test_above() {
-    let page = std::fs::read_to_string(trial_tests::root().join("docs/guides/library.md")).expect("is there");
-    let shown = page.split("```rust\n").nth(1).and_then(|rest| rest.split("```").next()).expect("has code");
-    assert!(
-        shown.contains("#[test]") && include_str!("library.rs").contains(shown),
-        "docs/guides/library.md:\n{shown}"
+fn every_example_of_the_page_is_a_test() {
+    let read = |file: &str| std::fs::read_to_string(trial_tests::root().join(file)).expect(file);
+    let unindented =
+        |code: &str| code.lines().map(|line| format!("{}\n", line.trim_start())).collect::<String>();
+    let files = [
+        "tests/tests/suite/library.rs",
+        "tests/tests/suite/library/serve.rs",
+        "examples/madsim/tests/guide.rs",
+    ];
+    let tests = unindented(&files.map(read).concat());
+    let page = read("docs/guides/library.md");
+    let examples: Vec<&str> =
+        page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    assert!(!examples.is_empty());
+    for example in examples {
+        assert!(tests.contains(&unindented(example)), "none of {files:?} has this example:\n{example}");
+    }
+}
+
+#[test]
+fn the_public_names_suffice_to_plant_a_bug_end_a_run_and_read_its_events() {
+    use trial::{Bug, Instant, Museum, Reader, RunNames, Step, Violation, WorldEvent};
+
+    struct Times(std::sync::mpsc::Sender<Instant>);
+    impl Reader for Times {
+        fn step(&mut self, step: Step<'_>, _: &RunNames) {
+            self.0.send(step.at).expect("the test listens");
+        }
+        fn world(&mut self, _: Instant, _: &WorldEvent, _: &RunNames) {}
+    }
+    let scenario = scenario::open("museum/truncate-to-local-hw").expect("is valid");
+    let (sender, times) = std::sync::mpsc::channel();
+    let until = Instant(1_000_000_000);
+    simulate(
+        &scenario,
+        1,
+        Options { until: Some(until), readers: vec![Box::new(Times(sender))], ..Options::default() },
     );
+    assert!(times.try_iter().max().is_some_and(|last| last <= until));
+
+    let museum = Museum::CLOSED.with(Bug::TruncateToLocalHw);
+    let seed = trial_tests::seed_of(&scenario);
+    let found: Vec<Violation> =
+        simulate(&scenario, seed, Options { museum, ..Options::default() }).violations;
+    assert!(!found.is_empty());
 }
 
 #[test]

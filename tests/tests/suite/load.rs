@@ -1,7 +1,8 @@
 //! Producers send the load that their scenario asks for. A client that cannot work gets a note, and runs.
 
 use serde_json::{Value, json};
-use trial::{Options, Run, Scenario, scenario};
+use trial::{Options, Run, Scenario};
+use trial_library::scenario;
 
 fn scenario(workload: Value, more: Value) -> Scenario {
     let mut it = json!({

@@ -32,6 +32,7 @@ mod load;
 mod losses;
 mod manual;
 mod min_insync;
+mod museum;
 mod new;
 mod new_from;
 mod odd_names;

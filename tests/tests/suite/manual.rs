@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, fs, process::Command};
 
 use serde_json::Value;
-use trial::check::CATALOGUE;
 use trial_model::config::{BrokerConfig, KeyOwner, TopicConfig};
+use trial_sim::check::CATALOGUE;
 use trial_tests::{assert_committed, root};
 
 fn page(name: &str) -> String {
@@ -27,7 +27,7 @@ fn with_table(page: &str, head: &str, rows: impl Iterator<Item = String>) -> Str
 
 #[test]
 fn the_numbers_of_checks_and_lessons_are_those_of_the_program() {
-    let (checks, lessons) = (CATALOGUE.len(), trial::lesson::lessons().len());
+    let (checks, lessons) = (CATALOGUE.len(), trial_pages::lesson::lessons().len());
     for (name, after_checks, after_lessons) in [
         ("README.md", " checks and repeats", " lessons with a running cluster"),
         ("CHANGELOG.md", " checks, each with a witness", " lessons about Kafka"),

@@ -1,10 +1,8 @@
 //! Acknowledged records survive two shutdowns, even if nodes have different values of `min.insync.replicas`.
 
 use serde_json::{Value, json};
-use trial::{
-    Engine, Options,
-    scenario::{self, Change},
-};
+use trial::{Engine, Options, scenario::Change};
+use trial_library::scenario;
 use trial_model::museum::{Bug, Museum};
 use trial_tests::{root, verdict};
 

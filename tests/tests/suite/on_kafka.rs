@@ -82,12 +82,12 @@ fn clients_that_wait_longer_send_less() {
 #[test]
 fn the_header_names_the_versions_that_the_servers_run() {
     let mut scenario = trial_tests::scenario("kafka/failover");
-    scenario.kafka = Some(trial::scenario::file::Kafka::of("4.3.0"));
+    scenario.kafka = Some(trial_library::scenario::file::Kafka::of("4.3.0"));
     let versions = |scenario: &trial::Scenario| {
-        let header = trial::report::human::head(scenario, trial::scenario::values::Seed(1));
+        let header = trial_library::report::human::head(scenario, trial_library::scenario::values::Seed(1));
         header.split_once("on Apache Kafka ").unwrap().1.to_owned()
     };
-    let old = || trial::scenario::values::Setting("3.9".into());
+    let old = || trial_library::scenario::values::Setting("3.9".into());
     assert_eq!(versions(&scenario), "4.3.0");
     scenario.topology.broker_config.insert("kafka.version".into(), old());
     assert_eq!(versions(&scenario), "3.9.2 and 4.3.0");
@@ -113,14 +113,14 @@ fn a_campaign_on_kafka_names_what_it_needs() {
 #[test]
 fn kafka_plays_sasl_without_its_tls_beside_a_program() {
     let plain = trial_tests::load(&trial_tests::root().join("tests/kafka/sasl.scenario.json"));
-    assert_eq!(plain.refused_by_kafka(trial::check::not_judged_on_kafka), []);
+    assert_eq!(plain.refused_by_kafka(trial_sim::check::not_judged_on_kafka), []);
     let text = serde_json::to_string(&plain).unwrap().replace("SASL_PLAINTEXT", "SASL_SSL");
     let mut secured = trial::scenario::load(&text, &[]).unwrap();
-    assert_eq!(secured.refused_by_kafka(trial::check::not_judged_on_kafka), []);
+    assert_eq!(secured.refused_by_kafka(trial_sim::check::not_judged_on_kafka), []);
     let program = serde_json::json!({ "program": { "name": "app", "run": ["true"] } });
     secured.workload.push(serde_json::from_value(program).unwrap());
     let left_out: Vec<String> =
-        secured.fit_to_kafka(trial::check::not_judged_on_kafka).into_iter().map(|it| it.what).collect();
+        secured.fit_to_kafka(trial_sim::check::not_judged_on_kafka).into_iter().map(|it| it.what).collect();
     assert_eq!(left_out, ["TLS for clients", "TLS for brokers"]);
     assert_eq!(secured.topology, plain.topology);
 }

@@ -2,13 +2,10 @@
 
 use std::sync::{Arc, Mutex};
 
-use trial::{
-    Options, Run,
-    scenario::{self, Change},
-    simulate,
-    trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
-};
+use trial::{Options, Run, scenario::Change, simulate};
+use trial_library::scenario;
 use trial_model::{event::Event, time::Instant};
+use trial_sim::trace::{Reader, Step, names::RunNames, world_event::WorldEvent};
 use trial_tests::root;
 
 /// The second and the text of each step of a move, and of each answer to the operator.

@@ -3,7 +3,7 @@
 use std::{fs, path::Path, process::Command};
 
 use serde_json::{Value, json};
-use trial::{
+use trial_sim::{
     check::{self, CATALOGUE, Gap, Judge, JudgeSetup, Need, Reason},
     names::SharedNames,
 };

@@ -1,13 +1,10 @@
 //! Plots show what failed, with the figures of the report.
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Run,
-    judge::totals::timeline::{
-        MarkKind,
-        RecordFailure::{self, *},
-    },
-    simulate,
+use trial::{Options, Run, simulate};
+use trial_sim::judge::totals::timeline::{
+    MarkKind,
+    RecordFailure::{self, *},
 };
 use trial_tests::project;
 
@@ -43,7 +40,7 @@ fn run(text: &str) -> Run {
 }
 
 fn shipped(name: &str) -> String {
-    trial::scenario::shipped().iter().find(|it| it.name == name).expect(name).text.into()
+    trial_library::scenario::shipped().iter().find(|it| it.name == name).expect(name).text.into()
 }
 
 /// The report, the SVG and the CSV.

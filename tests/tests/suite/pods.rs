@@ -3,13 +3,10 @@
 use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Run, Scenario,
-    scenario::{self, Change},
-    simulate,
-    trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
-};
+use trial::{Options, Run, Scenario, scenario::Change, simulate};
+use trial_library::scenario;
 use trial_model::time::Instant;
+use trial_sim::trace::{Reader, Step, names::RunNames, world_event::WorldEvent};
 
 /// The events of pods and of brokers' states: the second, and `node kind text`.
 #[derive(Clone, Default)]

@@ -369,7 +369,7 @@ fn a_page_starts_no_command() {
     let folder = folder("studio", json!([script("true")]), json!({}));
     let scenario = trial::scenario::open(folder.0.join("it.scenario.json")).unwrap();
     assert_has(
-        &trial::studio::Limits::default().check(&scenario).unwrap_err(),
+        &trial_pages::studio::Limits::default().check(&scenario).unwrap_err(),
         &["a page cannot start commands"],
     );
 }

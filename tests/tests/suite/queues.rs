@@ -1,10 +1,10 @@
 //! Wherever a client's wait is told, so is the part of it in a request queue.
 
-use trial::{
-    Options, Run, Scenario,
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::{
     explain::Case,
     report::clients,
-    scenario, simulate,
+    scenario,
     story::{Ending, LINES, Story},
 };
 

@@ -1,7 +1,8 @@
 //! Quotas: which quota throttles which client, how much gets through, and what survives a restart.
 
 use serde_json::{Value, json};
-use trial::{Options, Run, scenario, simulate};
+use trial::{Options, Run, simulate};
+use trial_library::scenario;
 
 /// Runs 20 s of one broker and the topic `orders`, with windows of three seconds in all, and in Kafka's frames. `more` goes
 /// into the topology.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use trial::{Options, Run, Scenario, scenario, simulate};
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::scenario;
 
 fn load(text: &str) -> Scenario {
     scenario::load(text, &[]).unwrap_or_else(|problems| panic!("{problems:#?}"))

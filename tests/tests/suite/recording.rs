@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 
 use trial::{
     Options, Scenario,
-    check::look_inside,
     live::recording::{RecordedEvent, Trace, judge, simulated},
-    scenario, simulate,
+    simulate,
 };
+use trial_library::scenario;
 use trial_model::{event::EventKind, units::NodeId};
+use trial_sim::check::look_inside;
 use trial_tests::root;
 
 /// A temporary directory that is removed when dropped.

@@ -1,8 +1,9 @@
 //! Two clusters: what a mirror copies, and what a failover loses and repeats.
 
 use serde_json::{Value, json};
-use trial::judge::totals::MirrorTotal;
-use trial::{Options, Run, Scenario, scenario, simulate};
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::scenario;
+use trial_sim::judge::totals::MirrorTotal;
 
 fn changed(name: &str, changes: &[(&str, Value)]) -> Result<Scenario, Vec<String>> {
     let text = serde_json::to_string(&trial_tests::scenario(name)).expect("a scenario is JSON");
@@ -183,7 +184,7 @@ fn mistakes_are_named() {
 fn a_failure_in_the_other_cluster_is_explained_by_earlier_events_only() {
     let target = trial_tests::scenario("gate/mirror_skips_nothing");
     let source = target.of_other_cluster().expect("it has two clusters");
-    let case = trial::explain::Case::of(&source, 1).expect("the witness fails");
+    let case = trial_library::explain::Case::of(&source, 1).expect("the witness fails");
     let times: Vec<_> = case.chain(14).iter().map(|line| line.at).collect();
     assert!(times.len() > 1 && times.is_sorted(), "{times:?}");
 }

@@ -2,12 +2,9 @@
 
 use std::{fs, path::Path, process::Command, sync::Arc};
 
-use trial::judge::require::Required;
-use trial::{
-    Scenario,
-    remedy::{Answer, Found, Limits, Question, Tried, search},
-    scenario::Change,
-};
+use trial::{Scenario, scenario::Change};
+use trial_search::remedy::{Answer, Found, Limits, Question, Tried, search};
+use trial_sim::judge::require::Required;
 use trial_tests::{root, scenario, searched, seed_of};
 
 fn answer(scenario: &Scenario, others: u64) -> Answer {
@@ -147,7 +144,7 @@ fn a_setting_that_makes_records_less_safe_is_never_recommended() {
         "{found:#?}"
     );
     assert_eq!(found.best().map(Tried::name), None);
-    let text = trial::remedy::text(&found, &scenario, "trial run");
+    let text = trial_search::remedy::text(&found, &scenario, "trial run");
     assert!(text.contains("Only settings that make records less safe") && !text.contains("set it"), "{text}");
 }
 
@@ -193,7 +190,7 @@ const PROMPT: &str = r#"{ "produce_latency": { "max": "5s" } }"#;
 /// The text of `remedy`. The recommended cure has this in its name, and its changes pass with another seed.
 fn assert_cure(scenario: &Scenario, cure: &str) -> String {
     let found = found(scenario, 0);
-    let text = trial::remedy::text(&found, scenario, "trial run");
+    let text = trial_search::remedy::text(&found, scenario, "trial run");
     let best = found.best().unwrap_or_else(|| panic!("{text}"));
     assert!(best.name().contains(cure), "{text}");
     let file = serde_json::to_string(scenario).expect("a scenario can be written");
@@ -302,7 +299,7 @@ fn a_requirement_that_kafka_could_break_is_not_said_to_hold() {
 fn without_a_cure_nothing_is_recommended() {
     let fire = r#"faults=[{ "id": "fire", "when": { "at": "10s" }, "do": { "lose_disk": { "node": "broker-1" } }, "for": "1s" }]"#;
     let scenario = small(r#""no_loss""#, &[fire]);
-    let text = trial::remedy::text(&found(&scenario, 0), &scenario, "trial run");
+    let text = trial_search::remedy::text(&found(&scenario, 0), &scenario, "trial run");
     assert!(text.contains("found no cure for no_loss") && text.contains("flush.messages=1"), "{text}");
     assert!(!text.contains("try it"), "{text}");
 }
@@ -368,21 +365,21 @@ fn settings_of_absent_groups_and_of_programs_are_not_tried() {
     ];
     let mut scenario = small(r#""no_loss""#, &options);
     let found = found(&scenario, 0);
-    let text = trial::remedy::text(&found, &scenario, "trial run");
+    let text = trial_search::remedy::text(&found, &scenario, "trial run");
     assert!(
         text.contains("did not help") && !text.contains("offsets.") && !text.contains("programs"),
         "{text}"
     );
     let program = r#"{ "program": { "name": "app", "run": ["true"] } }"#;
     scenario.workload.push(serde_json::from_str(program).expect("the program is valid"));
-    let text = trial::remedy::text(&found, &scenario, "trial run");
+    let text = trial_search::remedy::text(&found, &scenario, "trial run");
     assert!(text.contains("Settings inside programs were not tried: app."), "{text}");
 }
 
 /// A search that is stopped at the first wave with fewer candidates than `least`.
 fn stopped_below(scenario: &Scenario, least: usize) -> Found {
     let question = Question { scenario: scenario.clone(), seed: 1, others: 0 };
-    let tell = move |it: trial::remedy::Progress| it.step != "settings" || it.of >= least;
+    let tell = move |it: trial_search::remedy::Progress| it.step != "settings" || it.of >= least;
     match search(&question, &Limits { jobs: 1, tell: Arc::new(tell) }) {
         Answer::Broken(found) => *found,
         other => panic!("nothing is broken: {other:?}"),
@@ -398,7 +395,7 @@ fn skewed_keys_are_named_and_stopped_runs_are_not_counted() {
         "workload/1/consumer/count=3",
     ];
     let scenario = small(r#"{ "lag": { "max": "8s" } }"#, &options);
-    let text = trial::remedy::text(&stopped_below(&scenario, usize::MAX), &scenario, "trial run");
+    let text = trial_search::remedy::text(&stopped_below(&scenario, usize::MAX), &scenario, "trial run");
     assert!(text.contains("The keys are skewed: events-") && text.contains("No change was tried"), "{text}");
 }
 
@@ -411,6 +408,6 @@ fn a_full_link_gets_more_bandwidth_early() {
     ];
     let scenario = small(r#"{ "lag": { "max": "12s" } }"#, &options);
     let found = stopped_below(&scenario, 2);
-    let text = trial::remedy::text(&found, &scenario, "trial run");
+    let text = trial_search::remedy::text(&found, &scenario, "trial run");
     assert!(text.contains("links with a bandwidth of 15kB/s"), "{text}");
 }

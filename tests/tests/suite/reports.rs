@@ -1,13 +1,15 @@
 //! Reports of runs in every format, from invented and real runs, compared with golden texts.
 
-use trial::{
-    judge::totals::{ClientTotals, GroupTotal, ProducerTotal, Waits},
+use trial::scenario::load;
+use trial_library::{
     report::{
-        Summary, Verdict, ci, failure, human,
+        Summary, Verdict, failure, human,
         summary::{Broken, Build, Circumstances, Done, FORMAT, Seen},
     },
-    scenario::{Scenario, file::Actor, load, values::Seed},
+    scenario::{Scenario, file::Actor, values::Seed},
 };
+use trial_search::report::ci;
+use trial_sim::judge::totals::{ClientTotals, GroupTotal, ProducerTotal, Waits};
 
 const SCENARIO: &str = include_str!("scenario_errors/base.scenario.json");
 const AGAIN: &str = "trial run base.scenario.json --seed 0x9c1f2ab47d03e611";
@@ -133,7 +135,7 @@ fn the_report_of_each_planted_bug() {
     for path in trial_tests::scenario_files("museum").into_iter().step_by(step as usize) {
         let mut scenario = trial_tests::load(&path);
         let bug = trial_model::museum::Bug::from_slug(&scenario.name).expect("the scenario of a bug");
-        scenario.plant.push(trial::scenario::values::BugName(bug));
+        scenario.plant.push(trial_library::scenario::values::BugName(bug));
         let seed = trial_tests::seed_of(&scenario);
         let options = trial::Options { engine: trial::Engine::Direct, ..trial::Options::default() };
         let run = trial::simulate(&scenario, seed, options);
@@ -177,12 +179,12 @@ fn the_decision_of_each_witness_of_groups() {
     for path in trial_tests::scenario_files("gate") {
         let scenario = trial_tests::load(&path);
         // No decision is wrong if only a requirement is broken.
-        let is_check = trial::check::CATALOGUE.iter().any(|check| check.name == scenario.name);
+        let is_check = trial_sim::check::CATALOGUE.iter().any(|check| check.name == scenario.name);
         if !is_check || !scenario.workload.iter().any(is_member) {
             continue;
         }
         seen += 1;
-        let case = trial::explain::Case::of(&scenario, trial_tests::seed_of(&scenario));
+        let case = trial_library::explain::Case::of(&scenario, trial_tests::seed_of(&scenario));
         let case = case.unwrap_or_else(|| panic!("the witness {} must fail", scenario.name));
         assert_eq!(case.violation.check, scenario.name);
         let (what, but) = case.decision().unwrap_or_else(|| {

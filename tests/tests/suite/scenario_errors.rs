@@ -2,7 +2,8 @@
 //!
 //! Each case changes one thing in a valid scenario. The golden texts are what a user sees.
 
-use trial::scenario::{Change, diagnostic, load};
+use trial::scenario::{Change, load};
+use trial_library::scenario::diagnostic;
 
 const BASE: &str = include_str!("scenario_errors/base.scenario.json");
 

@@ -3,7 +3,8 @@
 use std::{fs, path::Path};
 
 use serde_json::Value;
-use trial::scenario::{load, schema};
+use trial::scenario::load;
+use trial_library::scenario::schema;
 
 const COMMITTED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/schema/scenario-v1.json");
 
@@ -41,7 +42,7 @@ fn every_scenario_obeys_the_schema_and_the_loader() {
             .unwrap_or_else(|problems| panic!("the scenario is invalid: {}: {problems:#?}", file.display()));
         // Checks the file as it is, and as it is written back with all defaults.
         for value in [
-            trial::scenario::plain(&text).expect("the text is valid JSON"),
+            trial_library::scenario::plain(&text).expect("the text is valid JSON"),
             serde_json::to_value(&scenario).expect("the value can be written as JSON"),
         ] {
             let errors: Vec<_> =
@@ -66,7 +67,7 @@ fn the_schema_refuses_what_the_loader_refuses() {
         (r#""linger.ms""#, r#""linger""#),
     ] {
         assert!(base.contains(from), "{from}");
-        let value = trial::scenario::plain(&base.replace(from, to)).expect("the text is valid JSON");
+        let value = trial_library::scenario::plain(&base.replace(from, to)).expect("the text is valid JSON");
         assert!(!validator.is_valid(&value), "the schema must refuse {to}");
     }
 }

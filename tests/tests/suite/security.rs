@@ -7,7 +7,8 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use trial::{Options, Run, scenario, simulate};
+use trial::{Options, Run, simulate};
+use trial_library::scenario;
 
 use super::new::{scratch, trial};
 

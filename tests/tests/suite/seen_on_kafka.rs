@@ -3,13 +3,10 @@
 use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Scenario,
-    scenario::values::Setting,
-    simulate,
-    trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
-};
+use trial::{Options, Scenario, simulate};
+use trial_library::scenario::values::Setting;
 use trial_model::time::Instant;
+use trial_sim::trace::{Reader, Step, names::RunNames, world_event::WorldEvent};
 use trial_tests::scenario;
 
 /// The time in milliseconds and the text of each event.

@@ -7,17 +7,17 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use trial::{
-    Engine, Options, Scenario, Signature,
+use trial::{Engine, Options, Scenario, simulate};
+use trial_library::{
+    bucket::Signature,
     scenario::{
         self,
         file::Fault,
         values::{BugName, Seed},
     },
-    search::shrink::{Limits, Refusal, ShrinkOptions, Shrunk, shrink},
-    simulate,
 };
 use trial_model::museum::Bug;
+use trial_search::search::shrink::{Limits, Refusal, ShrinkOptions, Shrunk, shrink};
 use trial_tests::{root, scenario, searched, seed_of};
 
 /// A scenario of the museum with its bug planted, and with `noise` more faults that the failure does not

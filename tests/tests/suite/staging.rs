@@ -1,7 +1,8 @@
 //! The scenario that `trial confirm` makes for Kafka from a run of the model.
 
 use serde_json::{Value, json};
-use trial::{Options, Scenario, confirm::Staged, simulate};
+use trial::{Options, Scenario, simulate};
+use trial_search::confirm::Staged;
 
 fn case(name: &str) -> Scenario {
     trial_tests::load(&trial_tests::root().join(format!("tests/kafka/cases/{name}.scenario.json")))
@@ -47,7 +48,7 @@ fn the_copies_in_a_second_cluster_have_the_replicas_of_the_model() {
 #[test]
 fn a_topic_waits_for_its_first_leaders_in_a_start_under_load() {
     let mut scenario = with_faults(json!([]));
-    scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;
+    scenario.phases.start = trial_library::scenario::file::ClusterStart::UnderLoad;
     let topic = &mut scenario.topology.topics[0];
     (topic.assignment, topic.partitions, topic.replication) = (None, 2, 2);
     let for_kafka = staged(&scenario).0;
@@ -66,7 +67,7 @@ fn the_setup_leaves_a_topic_to_the_admin_that_created_it_in_the_model() {
 #[test]
 fn the_setup_ends_as_late_as_in_the_model() {
     let mut scenario = with_faults(json!([]));
-    scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;
+    scenario.phases.start = trial_library::scenario::file::ClusterStart::UnderLoad;
     let start = staged(&scenario).0.kafka.unwrap().start.unwrap();
     assert!(
         start.setup_done.unwrap().0.as_millis() > start.topics["orders"].0.as_millis() + 1_000,
@@ -101,7 +102,7 @@ fn only_a_client_that_waited_for_its_topic_has_its_first_metadata_planned() {
 #[test]
 fn two_clusters_get_the_head_start_of_the_slower_one() {
     let mut scenario = case("two-clusters");
-    scenario.phases.start = trial::scenario::file::ClusterStart::UnderLoad;
+    scenario.phases.start = trial_library::scenario::file::ClusterStart::UnderLoad;
     scenario.second_cluster.as_mut().unwrap().topology.disk.flush =
         serde_json::from_value(json!("20ms")).unwrap();
     let kafka = staged(&scenario).0.kafka.unwrap();

@@ -6,15 +6,14 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Run, Scenario,
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::scenario::{self, file::ClusterStart};
+use trial_model::{event::Event, time::Instant, units::NodeId};
+use trial_sim::{
     names::RunNames,
-    scenario::{self, file::ClusterStart},
-    simulate,
     trace::{Reader, Step},
     world_event::WorldEvent,
 };
-use trial_model::{event::Event, time::Instant, units::NodeId};
 
 /// What the start of a run has left.
 #[derive(Default)]
@@ -159,7 +158,7 @@ fn a_repro_that_does_not_name_its_start_began_under_load() {
     let mut repro = load(&file);
     assert_eq!(repro.phases.start, ClusterStart::UnderLoad);
     repro.phases.start = ClusterStart::Running;
-    assert_eq!(scenario::load(&trial::shrink::written(&repro), &[]).ok(), Some(repro));
+    assert_eq!(scenario::load(&trial_search::search::shrink::written(&repro), &[]).ok(), Some(repro));
 }
 
 /// A run for each kind of reader.

@@ -6,18 +6,16 @@ use std::{
     time::Duration,
 };
 
-use trial::{
-    Engine, Options, Scenario, scenario,
-    search::{
-        fuzz::{
-            Areas, Campaign, Corpus, DrawOptions, LAG, Limits, Proposal, RunFeedback, Search, Series, Shard,
-            StrategyKind,
-        },
-        shrink::{self, ShrinkOptions, shrink},
-    },
-    simulate,
-};
+use trial::{Engine, Options, Scenario, simulate};
+use trial_library::scenario;
 use trial_model::museum::{Bug, Museum};
+use trial_search::search::{
+    fuzz::{
+        Areas, Campaign, Corpus, DrawOptions, LAG, Limits, Proposal, RunFeedback, Search, Series, Shard,
+        StrategyKind,
+    },
+    shrink::{self, ShrinkOptions, shrink},
+};
 use trial_tests::{load, scenario_files, searched};
 
 /// A corpus of a few regression scenarios.

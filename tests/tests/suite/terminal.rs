@@ -251,7 +251,6 @@ fn bugs_are_found_by_their_tickets() {
         &["museum", "show", "truncate-local-hw"][..],
         &["run", CLEAN, "--plant", "truncate-local-hw"],
         &["explain", CLEAN, "--plant", "truncate-local-hw"],
-        &["museum", "bench", "truncate-local-hw"],
     ] {
         let why = refused(args);
         assert!(why.contains("did you mean `truncate-to-local-hw`?") && why.len() < 400, "{why}");

@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use trial::{
+use trial_library::scenario::{file::Expect, values::ExcuseName};
+use trial_model::museum::Bug;
+use trial_sim::{
     check::CATALOGUE,
     judge::excuse::{EXCUSES, OnKafka},
-    scenario::{file::Expect, values::ExcuseName},
 };
-use trial_model::museum::Bug;
 use trial_tests::{assert_committed, root};
 
 fn sources(below: &str) -> Vec<(PathBuf, String)> {
@@ -112,7 +112,7 @@ fn the_folder_of_checks_has_only_checks() {
 fn a_comment_stands_at_every_planted_bug() {
     const ABOVE: usize = 8;
     let mut missing = Vec::new();
-    let unfixed = trial::museum::unfixed();
+    let unfixed = trial_library::museum::unfixed();
     for (path, text) in
         ["model/src", "sim", "trial/library/src", "trial/pages/src", "trial/search/src", "trial/src"]
             .into_iter()
@@ -153,14 +153,11 @@ fn every_bug_is_caught_by_a_check_of_the_catalogue() {
     }
 }
 
-/// `MUSEUM.md` is the output of `trial museum page`.
+/// `MUSEUM.md` is the output of `cargo museum page`.
 #[test]
 fn the_page_of_the_museum_is_up_to_date() {
-    let results = trial::museum::results::read(&root().join("scenarios/museum/results.json"))
-        .expect("scenarios/museum/results.json can be read");
-    let no_hint =
-        trial::museum::results::read(&root().join("scenarios/museum/no-hint.json")).expect("it has results");
-    assert_committed(&root().join("MUSEUM.md"), &trial::museum::page::page(&results, &no_hint));
+    let page = trial_tests::museum::page::of_checkout(root()).expect("the repository has results");
+    assert_committed(&root().join("MUSEUM.md"), &page);
     assert!(Bug::ALL.len() >= 56);
 }
 

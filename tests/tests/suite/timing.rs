@@ -8,12 +8,9 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use trial::{
-    Options, Run, Scenario,
-    remedy::{Answer, Found, Limits, Question, search},
-    report::waits,
-    simulate,
-};
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::report::waits;
+use trial_search::remedy::{Answer, Found, Limits, Question, search};
 
 /// A scenario with three brokers and the topic `orders`, in which `more` replaces keys, also those of the topology.
 fn text(more: &Value) -> String {

@@ -2,7 +2,8 @@
 
 use std::{fs, process::Command};
 
-use trial::{Options, Run, Scenario, scenario, simulate};
+use trial::{Options, Run, Scenario, simulate};
+use trial_library::scenario;
 use trial_tests::{root, scenario_files, seed_of, verdict};
 
 /// How the `about` of a scenario begins the reason why it ends otherwise with ZooKeeper.

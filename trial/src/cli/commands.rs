@@ -66,9 +66,6 @@ pub const TASKS: &[(&str, &[Row])] = &[
         ("museum", "show KIP-101", LIST),
         ("museum list", "", LIST),
         ("museum show", "KIP-101", NoReport("`--format json` prints the text for programs")),
-        ("museum page", "", OneFormat("it prints Markdown")),
-        ("museum bench", "truncate-to-local-hw --budget 5s --bases 1 --shrink 0s", Reports),
-        ("museum gate", "", Reports),
     ]),
     ("Set up and tidy up", &[
         ("schema", "-o scenarios/schema/scenario-v1.json", NoReport("it prints JSON")),

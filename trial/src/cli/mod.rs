@@ -59,8 +59,6 @@ mod merge;
 
 // Planted bugs.
 mod museum;
-mod bench;
-mod gate;
 
 // Scenario files and real clusters.
 mod new;

@@ -1,12 +1,11 @@
-//! `trial museum`: the historical bugs that can be switched back on, and how quickly fuzzing finds them.
+//! `trial museum`: the historical bugs that can be switched back on.
 
 mod list;
-mod page;
 mod show;
 
 use clap::{Args, Subcommand};
 
-use super::{Common, Exit, Output, bench, names::bug_name};
+use super::{Common, Exit, Output, names::bug_name};
 use crate::scenario::values::BugName;
 
 /// Historical bugs of Kafka that can be switched back on.
@@ -26,29 +25,12 @@ enum MuseumCommand {
         #[arg(value_parser = bug_name)]
         bug: BugName,
     },
-    /// Print the contents of `MUSEUM.md`: all bugs with the results of the benchmark.
-    #[command(hide = true)]
-    Page(page::Page),
-    /// Measure how long fuzzing takes to find each bug.
-    #[command(hide = true)]
-    Bench(bench::Bench),
-    /// Show that every check can fail, by running a scenario that violates it.
-    #[command(hide = true)]
-    Gate(super::gate::Gate),
 }
 
 pub fn main(it: &Museum, common: &Common, output: &mut Output) -> Exit {
     match &it.command {
-        MuseumCommand::List => {
-            list::main(common, output);
-            Exit::Ok
-        }
-        MuseumCommand::Show { bug } => {
-            show::main(*bug, common, output);
-            Exit::Ok
-        }
-        MuseumCommand::Page(it) => page::main(it, output),
-        MuseumCommand::Bench(it) => bench::main(it, common, output),
-        MuseumCommand::Gate(it) => super::gate::main(it, common, output),
+        MuseumCommand::List => list::main(common, output),
+        MuseumCommand::Show { bug } => show::main(*bug, common, output),
     }
+    Exit::Ok
 }

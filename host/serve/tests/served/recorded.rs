@@ -14,11 +14,9 @@ use std::{
 use crate::client::brisk;
 use trial::{
     Scenario,
-    director::workload::BuiltInClients,
     live::recording::{self, Recording, RecordingResult},
-    scenario,
-    world_event::{Phase, Stop, WorldEvent},
 };
+use trial_library::scenario;
 use trial_model::{
     command::{NewRecord, NodeCommand},
     config::{AutoOffsetReset, ConsumerConfig, ProducerConfig},
@@ -28,6 +26,10 @@ use trial_model::{
     units::NodeId,
 };
 use trial_serve::{Act, Cluster, Happened, Watch};
+use trial_sim::{
+    director::workload::BuiltInClients,
+    world_event::{Phase, Stop, WorldEvent},
+};
 
 type Tested<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 

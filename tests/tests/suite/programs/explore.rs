@@ -3,7 +3,9 @@
 use std::process::Command;
 
 use serde_json::json;
-use trial::{Options, Scenario, scenario, search::planned, simulate};
+use trial::{Options, Scenario, simulate};
+use trial_library::scenario;
+use trial_search::search::planned;
 
 use super::{Folder, TRIAL, folder, script};
 

@@ -23,6 +23,6 @@ pub use meaning::check_nemesis;
 pub use notes::notes;
 pub use open::{UnusableScenario, open};
 pub use schema::schema;
-pub use shipped::{GATE_CLIENT, Shipped, shipped};
+pub use shipped::{Shipped, shipped};
 pub use text::JsonLocation;
 pub use trial_sim::scenario::{Scenario, aliases, file, min_insync, reading::part_from_json, values};

@@ -5,9 +5,6 @@ use std::sync::LazyLock;
 /// Written by `build.rs`: name and text of each scenario, each followed by a zero byte, compressed.
 const PACKED: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/scenarios"));
 
-/// `scenarios/gate/client.py`, the program in the witnesses of client findings.
-pub const GATE_CLIENT: &str = include_str!(concat!(env!("OUT_DIR"), "/client.py"));
-
 static TEXT: LazyLock<String> = LazyLock::new(|| {
     let text = miniz_oxide::inflate::decompress_to_vec(PACKED).expect("the build has compressed it");
     String::from_utf8(text).expect("the build has packed text")

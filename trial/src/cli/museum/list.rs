@@ -1,11 +1,11 @@
 //! `trial museum list`: prints all planted bugs: historical ones and mutants.
 
 use serde_json::{Value, json};
+use trial_library::museum::unfixed;
 use trial_model::museum::Bug;
 
 use crate::{
     cli::{Common, Format, Output},
-    museum::unfixed,
     report::words::{Column, table_row},
 };
 

@@ -3,12 +3,12 @@
 use std::fmt::Write as _;
 
 use serde_json::json;
+use trial_library::museum::{Story, story, witness_of};
 use trial_model::museum::Bug;
 use trial_sim::check::CATALOGUE;
 
 use crate::{
     cli::{Common, Format, Output},
-    museum::{Story, gate::witness_of, story},
     report::words::wrapped,
     scenario::values::BugName,
 };
@@ -107,12 +107,13 @@ fn as_json(story: &Story) -> serde_json::Value {
 
 #[cfg(test)]
 mod tests {
+    use trial_library::museum::is_mutant;
+
     use super::*;
-    use crate::museum::{historical, is_mutant};
 
     #[test]
     fn the_text_is_complete_and_fits_the_width() {
-        for bug in historical() {
+        for bug in Bug::ALL.iter().copied().filter(|bug| !is_mutant(*bug)) {
             let story = story(BugName(bug)).expect("every historical bug has a story");
             let text = historical_text(&story);
             let advice = if story.unfixed.is_some() { STILL_THERE } else { "--plant" };

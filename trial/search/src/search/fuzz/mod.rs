@@ -38,9 +38,6 @@ mod portfolio;
 mod turns;
 mod interesting;
 
-// How soon a strategy finds a planted bug.
-pub mod hunt;
-
 pub use self::{
     area::{Area, Areas},
     campaign::{BestRun, Campaign, Failure, FinishedRun, FoundFailure, Limits},

@@ -8,18 +8,18 @@ use std::{
     time::{Duration, Instant as RealTime},
 };
 
-pub use trial_library::museum::witness_of;
+use trial_library::{
+    museum::story,
+    scenario::{
+        file::Expect,
+        values::{CheckName, Seed},
+    },
+};
 use trial_sim::{
     Engine, Options, Run, Scenario,
     check::{self, CATALOGUE, CheckInfo, Violation},
     judge::require::REQUIREMENTS,
 };
-
-use crate::scenario::{
-    file::Expect,
-    values::{CheckName, Seed},
-};
-use crate::search::simulate;
 
 /// The result of running a witness.
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ pub fn show(
     let anyway = || self::run(&innocent(scenario), engine, without).violations.into_iter().next();
     // Both engines make the same run, so one explanation is enough.
     let is_foreign = || match scenario.plant[..] {
-        [bug] if engine == Engine::Direct && super::story(bug).is_some_and(|it| it.decision.is_some()) => {
+        [bug] if engine == Engine::Direct && story(bug).is_some_and(|it| it.decision.is_some()) => {
             !super::owns::is_failure_of(bug.0, scenario, scenario.seed.unwrap_or(Seed(1)).0)
         }
         _ => false,
@@ -120,9 +120,8 @@ pub fn without_witness(seen: &BTreeSet<&'static str>) -> Vec<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use trial_library::museum::witness_of;
     use trial_model::museum::Bug;
-
-    use super::*;
 
     #[test]
     fn a_bug_names_the_witness_that_plants_it() {

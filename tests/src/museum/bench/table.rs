@@ -1,16 +1,10 @@
-//! The results of `trial museum bench` as a table, a chart, documents and test cases.
+//! The results of the bench as a table and a chart.
 
-use serde_json::{Value, json};
+use trial_library::report::words::{Column, table_row};
 use trial_model::museum::Bug;
+use trial_search::search::{fuzz::StrategyKind, shrink::SEEDS};
 
 use super::{Results, StrategyFigures};
-use crate::{
-    report::{
-        test_report::{Outcome, TestCase},
-        words::{Column, table_row},
-    },
-    search::{fuzz::StrategyKind, shrink::SEEDS},
-};
 
 const COLUMNS: [Column; 8] = [
     Column::Left(42),
@@ -26,26 +20,6 @@ const COLUMNS: [Column; 8] = [
 /// The heads of the columns.
 pub fn head() -> String {
     table_row(&COLUMNS, ["bug", "strategy", "found", "runs", "cpu s", "faults", "strength", "first as"])
-}
-
-/// The result of a strategy for programs.
-pub fn document(bug: Bug, manner: StrategyKind, row: &StrategyFigures) -> Value {
-    json!({ "bug": bug.slug(), "strategy": manner.name(), "row": row })
-}
-
-/// The result of a strategy as a test case. A bug that was not found fails nothing: the time was too short.
-pub fn tested(bug: Bug, manner: StrategyKind, row: &StrategyFigures) -> TestCase {
-    let name = format!("{}, {}", bug.slug(), manner.name());
-    let (found, of) = row.found_of;
-    let (outcome, message) = match (row.others, row.median_cpu_s) {
-        (others @ 1.., _) => {
-            let which = row.other.as_deref().unwrap_or_default();
-            (Outcome::Failed, format!("{others} failing runs also fail without the planted bug: {which}"))
-        }
-        (0, Some(seconds)) => (Outcome::Passed, format!("found in {seconds:.2} s of CPU time")),
-        (0, None) => (Outcome::Skipped, format!("found with {found} of {of} base seeds")),
-    };
-    TestCase::of(name, outcome, message)
 }
 
 /// The result of a strategy as a row of the table.

@@ -7,21 +7,15 @@ use std::{
 };
 
 use cpu_time::ThreadTime;
+use trial_library::scenario::values::{BugName, Seed};
 use trial_model::museum::{Bug, Museum};
-use trial_sim::{Engine, Options, Scenario, nth_seed};
+use trial_search::search::{
+    fuzz::{Area, Campaign, Corpus, Failure, Limits, RunFeedback, Shard, StrategyKind},
+    shrink::{self, SEEDS, ShrinkOptions, shrink},
+};
+use trial_sim::{Engine, Options, Scenario, nth_seed, simulate};
 
-use super::{
-    Shard, area,
-    campaign::{Campaign, Failure, Limits},
-    corpus::Corpus,
-    strategy::{RunFeedback, StrategyKind},
-};
-use crate::search::simulate;
-use crate::{
-    museum,
-    scenario::values::{BugName, Seed},
-    search::shrink::{self, SEEDS, ShrinkOptions, shrink},
-};
+use crate::museum;
 
 /// The search for one planted bug from one base of seeds.
 #[derive(Clone, Debug)]
@@ -79,7 +73,7 @@ pub fn hunt(
         corpus: corpus.clone(),
         strategy: manner,
         unlimited: false,
-        areas: (hint == Hint::AreaAndGroups).then_some(&area::groups::AREA).into_iter().collect(),
+        areas: Area::named("groups").filter(|_| hint == Hint::AreaAndGroups).into_iter().collect(),
         wire: false,
         museum,
         without: BTreeSet::new(),

@@ -2,15 +2,13 @@
 //!
 //! A planted bug also shifts the timing of a run. So a run may pass without the bug, and yet fail with it for another reason.
 
-use trial_model::museum::Bug;
-use trial_sim::{Scenario, judge::consequences::leads_to};
-
-use super::story;
-use crate::search::planned;
-use crate::{
+use trial_library::{
     explain::{Case, Mistake, is_decision},
+    museum::story,
     scenario::values::BugName,
 };
+use trial_model::museum::Bug;
+use trial_sim::{Scenario, judge::consequences::leads_to};
 
 /// Whether the run fails in the bug's way when only this bug is planted.
 pub fn is_failure_of(bug: Bug, scenario: &Scenario, seed: u64) -> bool {

@@ -1,18 +1,16 @@
 //! Generates the page of the museum, `MUSEUM.md`.
 
-use std::fmt::Write as _;
+use std::{fmt::Write as _, path::Path};
 
-use super::{
-    Story,
-    results::{Results, best},
-    stories,
-};
+use trial_library::museum::{Story, stories};
+
+use super::results::{self, Results, best};
 
 /// The text above the table.
 const HEAD: &str = "\
 # The museum
 
-[Historical bugs](docs/reference/museum.md) that `--plant` switches on. `trial museum show` tells the story of each, and `trial museum page`
+[Historical bugs](docs/reference/museum.md) that `--plant` switches on. `trial museum show` tells the story of each, and `cargo museum page`
 prints this page.
 
 ";
@@ -40,8 +38,17 @@ Every run has these bugs, as Kafka has. Where one breaks a promise, the report s
 |---|---|---|---|
 ";
 
+/// The page with the figures that the repository at `root` has. Fails if it has none.
+pub fn of_checkout(root: &Path) -> Result<String, String> {
+    let read = |name: &str| {
+        let file = root.join("scenarios/museum").join(name);
+        if file.exists() { results::read(&file) } else { Err(format!("there is no file {}", file.display())) }
+    };
+    Ok(page(&read("results.json")?, &read("no-hint.json")?))
+}
+
 /// The page with the figures of searches that had the hint of the area, and of those that had none.
-pub fn page(results: &Results, no_hint: &Results) -> String {
+fn page(results: &Results, no_hint: &Results) -> String {
     let mut page = HEAD.to_owned();
     let (unfixed, stories): (Vec<Story>, Vec<Story>) =
         stories().into_iter().partition(|story| story.unfixed.is_some());

@@ -1,26 +1,73 @@
-//! The museum: the story of each historical bug, and how soon it was found.
+//! `cargo museum`: the contributors' tool for planted bugs. It is not installed.
 //!
-//! The stories come from `trial_library`. The figures come from `trial museum bench --save`.
+//! - `gate` shows that every check can fail, and `gate_command` prints that as a table.
+//! - `bench` measures how soon a search finds each bug. `owns` decides whether a failure is the bug's.
+//! - `results` has the figures of the bench, and `page` makes `MUSEUM.md` from them.
 
+pub mod gate;
+mod gate_command;
+mod bench;
+mod owns;
 pub mod results;
 pub mod page;
-pub mod gate;
 
-pub use trial_library::museum::{Story, is_mutant, stories, story, unfixed, unfixed_note};
-use trial_model::museum::Bug;
-pub use trial_search::museum::owns;
+use std::{path::Path, process::ExitCode};
 
-/// The bugs that a real system once had.
-pub fn historical() -> impl Iterator<Item = Bug> {
-    Bug::ALL.iter().copied().filter(|bug| !is_mutant(*bug))
+use clap::Parser;
+use trial_library::exit::Exit;
+
+/// Tools for the planted bugs of Trial. Run them in the root of the repository.
+#[derive(Parser)]
+#[command(name = "museum", bin_name = "cargo museum", max_term_width = 100)]
+enum Tool {
+    /// Show that every check can fail, by running a scenario that violates it.
+    Gate(gate_command::Gate),
+    /// Measure how long fuzzing takes to find each bug.
+    Bench(bench::Bench),
+    /// Print the contents of MUSEUM.md: all bugs with the results of the bench.
+    Page,
+}
+
+/// Why a tool has not succeeded.
+struct ToolError {
+    exit: Exit,
+    why: String,
+}
+
+impl ToolError {
+    fn interrupted() -> ToolError {
+        ToolError { exit: Exit::Interrupted, why: "interrupted".into() }
+    }
+}
+
+/// An argument or a file cannot be used.
+impl From<String> for ToolError {
+    fn from(why: String) -> ToolError {
+        ToolError { exit: Exit::Usage, why }
+    }
+}
+
+/// Runs the tool that the command line names.
+pub fn main() -> ExitCode {
+    let result = match Tool::parse() {
+        Tool::Gate(it) => gate_command::main(&it),
+        Tool::Bench(it) => bench::main(&it),
+        Tool::Page => page::of_checkout(Path::new(".")).map(|page| print!("{page}")).map_err(ToolError::from),
+    };
+    let Err(ToolError { exit, why }) = result else { return ExitCode::SUCCESS };
+    eprintln!("error: {why}");
+    exit.into()
 }
 
 #[cfg(test)]
 mod tests {
     use std::{fs, path::Path};
 
-    use super::*;
-    use crate::scenario::values::BugName;
+    use trial_library::{
+        museum::{is_mutant, stories, unfixed, unfixed_note},
+        scenario::values::BugName,
+    };
+    use trial_model::museum::Bug;
 
     const AREAS: [&str; 13] = [
         "replication",
@@ -41,7 +88,7 @@ mod tests {
     #[test]
     fn every_bug_has_one_complete_story() {
         let known: Vec<Bug> = stories().iter().map(|story| story.bug.0).collect();
-        let expected: Vec<Bug> = historical().collect();
+        let expected: Vec<Bug> = Bug::ALL.iter().copied().filter(|bug| !is_mutant(*bug)).collect();
         assert_eq!(known, expected, "every bug must have one story, in the order of the catalogue");
         for story in stories() {
             let slug = story.bug.0.slug();

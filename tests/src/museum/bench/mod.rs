@@ -1,5 +1,6 @@
-//! `trial museum bench`: measures how long each fuzzing strategy takes to find each planted bug.
+//! `cargo museum bench`: measures how long each fuzzing strategy takes to find each planted bug.
 
+mod hunt;
 mod table;
 mod watched;
 
@@ -12,32 +13,36 @@ use std::{
 };
 
 use clap::Args;
-use serde::{Deserialize, Serialize};
-use trial_model::museum::Bug;
-use trial_sim::nth_seed;
-
-use self::watched::Unfinished;
-use super::{
-    Common, Exit, Format, Output,
+use trial_library::{
     arguments::SeedArg,
-    fuzz::regressions,
-    input, interrupt,
+    exit::Exit,
+    museum,
     names::bug_name,
-    progress,
-    reports::{self, Findings},
-};
-use crate::{
-    json, museum,
-    report::test_report::TestReport,
-    scenario::values::{BugName, Seed, Span},
-    search::{
-        fuzz::{
-            Corpus, StrategyKind,
-            hunt::{FailingRun, Hint, Hunt, ShrunkRun, essence, hunt},
-        },
-        shrink::{SEEDS, written},
+    report::commands,
+    scenario::{
+        self, Scenario, json, named,
+        values::{BugName, Seed, Span},
     },
     shown::ShowPath,
+};
+use trial_model::museum::Bug;
+use trial_search::{
+    campaign::failures::list::{FOLDERS, is_open},
+    interrupt,
+    search::{
+        fuzz::{Corpus, StrategyKind},
+        shrink::{SEEDS, written},
+    },
+};
+use trial_sim::nth_seed;
+
+use self::{
+    hunt::{FailingRun, Hint, Hunt, ShrunkRun, essence, hunt},
+    watched::Unfinished,
+};
+use super::{
+    ToolError,
+    results::{Results, StrategyFigures, read},
 };
 
 /// A run has at most a minute, and a failing one is repeated twice. After this time one of its steps will never end.
@@ -48,14 +53,11 @@ pub struct Bench {
     /// The bugs to search for. Default: all.
     #[arg(value_parser = bug_name)]
     bugs: Vec<BugName>,
-    /// The same as a list separated by commas.
-    #[arg(long = "bugs", value_name = "A,B", value_delimiter = ',', value_parser = bug_name)]
-    listed: Vec<BugName>,
     /// CPU time limit of each search; there is one search per bug, strategy and base seed.
     #[arg(long, value_name = "T", default_value = "120s")]
     budget: Span,
     /// Number of base seeds. The results are medians over them.
-    #[arg(long, value_name = "N", default_value_t = 5, value_parser = input::count)]
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..))]
     bases: u64,
     /// Seed from which the base seeds are derived.
     #[arg(long, default_value = "1")]
@@ -100,144 +102,80 @@ impl std::str::FromStr for StrategyArg {
     }
 }
 
-/// The result of one strategy for one bug.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct StrategyFigures {
-    /// The number of base seeds with which the bug was found, and the number that was tried. After more than half have
-    /// found nothing, the others are skipped, because the median is known.
-    pub found_of: (u64, u64),
-    /// The CPU time limit for each base seed, in seconds.
-    pub budget_s: f64,
-    /// The median CPU time until the bug was found, in seconds. `None` if most base seeds found nothing.
-    pub median_cpu_s: Option<f64>,
-    /// The median number of runs, likewise.
-    pub median_runs: Option<u64>,
-    /// The CPU time of each base seed that found the bug, in seconds, ascending.
-    pub cpu_s: Vec<f64>,
-    /// The check that the fastest find violates.
-    pub check: Option<String>,
-    /// The kind of failure of that find.
-    pub bucket: Option<String>,
-    /// The seed of that find.
-    pub seed: Option<Seed>,
-    /// The number of faults in the shrunk repro. All strategies share one repro per bug.
-    pub faults: Option<usize>,
-    /// The number of other seeds, of fifty, with which the repro fails.
-    pub strength: Option<usize>,
-    /// The number of those seeds with which the repro passes if the bug is not planted.
-    pub passes: Option<usize>,
-    /// The number of runs that failed even without the bug. They do not count as finds.
-    pub others: u64,
-    /// How many runs fail only with the bug, but not in its way. They do not count as finds.
-    #[serde(default)]
-    pub foreign: u64,
-    /// The first of these runs: kind of failure and seed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub other: Option<String>,
-    /// Why the repro needs many faults or fails with few other seeds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub note: Option<String>,
-    /// Whether the search had `--no-hint`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub no_hint: bool,
-}
-
-/// The results by name of the bug and name of the strategy.
-pub type Results = BTreeMap<String, BTreeMap<String, StrategyFigures>>;
-
-pub fn main(it: &Bench, common: &Common, output: &mut Output) -> Exit {
-    match bench(it, common, output) {
-        Ok(exit) | Err(exit) => exit,
-    }
-}
-
-fn bench(it: &Bench, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
+pub(super) fn main(it: &Bench) -> Result<(), ToolError> {
     let mut results = match &it.save {
-        Some(path) => read(path).map_err(|why| output.fail(Exit::Usage, &why))?,
+        Some(path) => read(path)?,
         None => Results::new(),
     };
     if results.values().flat_map(BTreeMap::values).any(|row| row.no_hint != it.no_hint) {
         let how = if it.no_hint { "without" } else { "with" };
         let why =
             format!("the file of --save has results that were measured {how} --no-hint; name another one");
-        return Err(output.fail(Exit::Usage, &why));
+        return Err(why.into());
     }
     if let Some(dir) = &it.repros {
-        fs::create_dir_all(dir)
-            .map_err(|error| output.fail(Exit::Usage, &format!("{} cannot be made: {error}", dir.shown())))?;
+        fs::create_dir_all(dir).map_err(|error| format!("{} cannot be made: {error}", dir.shown()))?;
     }
     interrupt::listen();
-    let named: Vec<Bug> = it.bugs.iter().chain(&it.listed).map(|bug| bug.0).collect();
+    let named: Vec<Bug> = it.bugs.iter().map(|bug| bug.0).collect();
     let mut bugs = if named.is_empty() { Bug::ALL.to_vec() } else { named };
     // No run passes without an unfixed bug and fails with it, so a search would only use up its budget.
     let unfixed = museum::unfixed();
     bugs.retain(|bug| !unfixed.contains(bug));
-    if let Some(note) = museum::unfixed_note(&[&it.bugs[..], &it.listed].concat()) {
-        output.note(&format!("{note}\n"));
+    if let Some(note) = museum::unfixed_note(&it.bugs) {
+        eprintln!("{note}");
     }
     let manners: Vec<StrategyKind> =
         match it.strategy.iter().map(|strategy| strategy.0).collect::<Option<Vec<_>>>() {
             Some(manners) => manners,
             None => StrategyKind::ALL.to_vec(),
         };
-    let corpus = Arc::new(if it.no_hint { Corpus::default() } else { regressions::corpus(output)? });
-    let human = common.format == Format::Human;
-    if human {
-        output.say(&table::head());
-    }
-    let (mut documents, mut cases) = (Vec::new(), Vec::new());
-    let bar = progress::bar(bugs.len() as u64, progress::shown(common));
+    let corpus = Arc::new(if it.no_hint { Corpus::default() } else { fixed_failures()? });
+    print!("{}", table::head());
     for bug in &bugs {
         let rows = results.entry(bug.slug().into()).or_default();
         let missing: Vec<StrategyKind> =
             manners.iter().copied().filter(|manner| !it.has(rows, *manner)).collect();
-        let hunts = it.hunts(*bug, &missing, &corpus, output)?;
+        let hunts = it.hunts(*bug, &missing, &corpus)?;
         if interrupt::interrupted() {
             // Incomplete measurements are dropped; earlier results are saved already.
-            return Ok(Exit::Interrupted);
+            return Err(ToolError::interrupted());
         }
         if !hunts.is_empty() {
-            it.record(*bug, hunts, rows).map_err(|why| output.fail(Exit::Usage, &why))?;
-        } else if let Some(find) =
-            it.partly_shrunk(*bug, rows).map_err(|why| output.fail(Exit::Usage, &why))?
-        {
-            it.shrink(*bug, &find, rows).map_err(|why| output.fail(Exit::Usage, &why))?;
+            it.record(*bug, hunts, rows)?;
+        } else if let Some(find) = it.partly_shrunk(*bug, rows)? {
+            it.shrink(*bug, &find, rows)?;
         }
         for manner in &manners {
             if let Some(row) = rows.get(manner.name()) {
-                let document = table::document(*bug, *manner, row);
-                match common.format {
-                    Format::Human => output.say(&table::row_text(*bug, *manner, row)),
-                    Format::Jsonl => output.document(Format::Jsonl, &document),
-                    Format::Json => {}
-                }
-                documents.push(document);
-                cases.push(table::tested(*bug, *manner, row));
+                print!("{}", table::row_text(*bug, *manner, row));
             }
         }
         if let Some(path) = &it.save {
-            save(path, &results).map_err(|why| output.fail(Exit::Usage, &why))?;
+            save(path, &results)?;
         }
-        bar.inc(1);
     }
-    bar.finish_and_clear();
-    match common.format {
-        Format::Human => output.say(&table::curve(&results, &bugs, &manners)),
-        Format::Json => output.documents(Format::Json, &documents),
-        Format::Jsonl => {}
-    }
-    let tests = TestReport::of("trial museum bench", "bugs", cases);
-    let written = reports::write(common, &Findings { tests, document: documents.into() }, output);
+    print!("{}", table::curve(&results, &bugs, &manners));
     let rows = bugs.iter().filter_map(|bug| results.get(bug.slug())).flat_map(BTreeMap::values);
     let rows: Vec<&StrategyFigures> = rows.filter(|row| row.others > 0).collect();
     if !rows.is_empty() {
         let others: u64 = rows.iter().map(|row| row.others).sum();
         let mut why = format!("{others} failing runs also fail without the planted bug");
         rows.iter().filter_map(|row| row.other.as_ref()).for_each(|other| why += &format!("\n  {other}"));
-        return Err(output.fail(Exit::Failed, &(why + "\nuse --repros DIR to save them")));
+        return Err(ToolError { exit: Exit::Failed, why: why + "\nuse --repros DIR to save them" });
     }
-    Ok(Exit::Ok.or(written))
+    Ok(())
+}
+
+/// The corpus with which `trial fuzz` starts in this directory.
+fn fixed_failures() -> Result<Corpus, String> {
+    let mut scenarios = Vec::new();
+    for folder in FOLDERS.iter().map(Path::new).filter(|folder| folder.is_dir()) {
+        for file in named::files_below(folder)?.iter().filter(|file| !is_open(file)) {
+            scenarios.push(scenario::open(file).map_err(|why| why.to_string())?);
+        }
+    }
+    Ok(Corpus::of(scenarios))
 }
 
 impl Bench {
@@ -257,8 +195,7 @@ impl Bench {
         bug: Bug,
         manners: &[StrategyKind],
         corpus: &Arc<Corpus>,
-        output: &mut Output,
-    ) -> Result<Vec<(StrategyKind, Vec<Hunt>)>, Exit> {
+    ) -> Result<Vec<(StrategyKind, Vec<Hunt>)>, ToolError> {
         let Bench { bases, groups, budget, no_hint, .. } = *self;
         let hint = match (no_hint, groups) {
             (true, _) => Hint::None,
@@ -287,8 +224,10 @@ impl Bench {
         };
         let searched = watched::run((tasks.len(), self.jobs.into()), HANGS, interrupt::interrupted, search);
         searched.map_err(|why| match why {
-            Unfinished::Interrupted => Exit::Interrupted,
-            Unfinished::Hangs(task) => output.fail(Exit::Internal, &hangs(bug, groups, tasks[task])),
+            Unfinished::Interrupted => ToolError::interrupted(),
+            Unfinished::Hangs(task) => {
+                ToolError { exit: Exit::Internal, why: hangs(bug, groups, tasks[task]) }
+            }
         })?;
         let mut done = done.lock().unwrap_or_else(PoisonError::into_inner);
         let of = |manner: &StrategyKind| {
@@ -308,7 +247,7 @@ impl Bench {
         let smallest = finds.min_by_key(|find| find.scenario.faults.len()).cloned();
         if let Some(dir) = &self.repros {
             for other in hunts.iter().flat_map(|(_, hunts)| hunts).flat_map(|hunt| &hunt.others) {
-                let mut scenario = crate::scenario::Scenario::clone(&other.scenario);
+                let mut scenario = Scenario::clone(&other.scenario);
                 scenario.seed = Some(Seed(other.seed));
                 let name = format!("{}-{}.repro.json", other.kind.replace('/', "-"), Seed(other.seed));
                 write(&dir.join(name), &written(&scenario))?;
@@ -332,11 +271,8 @@ impl Bench {
         let Some(path) = path.filter(|path| cut_short && path.exists()) else { return Ok(None) };
         let failed = |why: &dyn std::fmt::Display| format!("{} cannot be read: {why}", path.shown());
         let text = json::text_of(&path)?;
-        let scenario = crate::scenario::load(&text, &[]).map_err(|_| {
-            failed(&format!(
-                "it is not a valid scenario; `trial check {}` tells why",
-                crate::report::commands::path(&path)
-            ))
+        let scenario = scenario::load(&text, &[]).map_err(|_| {
+            failed(&format!("it is not a valid scenario; `trial check {}` tells why", commands::path(&path)))
         })?;
         let kind = rows.values().find_map(|row| row.bucket.clone()).unwrap_or_default();
         let seed = scenario.seed.ok_or_else(|| failed(&"it contains no seed"))?.0;
@@ -441,15 +377,6 @@ fn row(mut hunts: Vec<Hunt>, bases: u64, budget: Duration) -> StrategyFigures {
     }
 }
 
-/// Reads saved results. A missing file is empty.
-pub fn read(path: &Path) -> Result<Results, String> {
-    if !path.exists() {
-        return Ok(Results::new());
-    }
-    json::parse(&json::text_of(path)?)
-        .map_err(|error| format!("{} does not contain benchmark results: {error}", path.shown()))
-}
-
 fn save(path: &Path, results: &Results) -> Result<(), String> {
     let text = serde_json::to_string_pretty(results).map_err(|error| error.to_string())? + "\n";
     write(path, &text)
@@ -464,11 +391,12 @@ fn write(path: &Path, text: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use trial_search::search::fuzz;
+
     use super::*;
 
     fn hunted(cpu: u64, found: bool) -> Hunt {
-        let scenario =
-            Arc::new(crate::search::fuzz::cluster(1, crate::search::fuzz::DrawOptions::default()).0);
+        let scenario = Arc::new(fuzz::cluster(1, fuzz::DrawOptions::default()).0);
         let find = FailingRun { kind: "replicas_agree/3f7a".into(), seed: 7, scenario };
         Hunt {
             runs: cpu,
@@ -512,7 +440,6 @@ mod tests {
         let bench = Bench {
             no_hint: false,
             bugs: Vec::new(),
-            listed: Vec::new(),
             budget: Span(Duration::ZERO),
             bases: 1,
             base: "1".parse().expect("`1` is a valid seed"),
@@ -530,9 +457,8 @@ mod tests {
         assert!(left(&rows).expect("a missing file means that no hunt was interrupted").is_none());
 
         let path = dir.join(format!("{}.repro.json", Bug::ALL[0].slug()));
-        let mut scenario = crate::scenario::Scenario::clone(
-            &hunted(1, true).found.expect("the hunt has found a scenario").scenario,
-        );
+        let mut scenario =
+            Scenario::clone(&hunted(1, true).found.expect("the hunt has found a scenario").scenario);
         scenario.seed = Some(Seed(7));
         fs::write(&path, written(&scenario)).expect("the test's file can be written");
         let find = left(&rows).expect("the saved scenario is valid").expect("its shrinking was cut short");

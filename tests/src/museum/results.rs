@@ -1,35 +1,57 @@
-//! Reads the measurements that `trial museum bench --save` wrote.
+//! The measurements that `cargo museum bench --save` writes.
 
 use std::{collections::BTreeMap, path::Path};
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use trial_library::{
+    scenario::{json, values::Seed},
+    shown::ShowPath,
+};
 
-use crate::{json, shown::ShowPath};
-
-/// The figures of one strategy for one bug, as far as the page shows them.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+/// The result of one strategy for one bug.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct StrategyFigures {
-    /// From how many bases of seeds the bug was found, and how many were tried.
+    /// The number of base seeds with which the bug was found, and the number that was tried. After more than half have
+    /// found nothing, the others are skipped, because the median is known.
     pub found_of: (u64, u64),
-    /// The median processor time until it was found, in seconds; `None` if most bases did not find it.
-    pub median_cpu_s: Option<f64>,
-    /// The median number of runs until it was found; `None` if most bases did not find it.
-    pub median_runs: Option<u64>,
-    /// How many faults the shrunk scenario has.
-    #[serde(default)]
-    pub faults: Option<usize>,
-    /// How many of 50 other seeds make the shrunk scenario fail.
-    #[serde(default)]
-    pub strength: Option<usize>,
-    /// The processor time that each base had, in seconds.
-    #[serde(default)]
+    /// The CPU time limit for each base seed, in seconds.
     pub budget_s: f64,
-    /// Why the shrunk scenario has many faults or fails with few seeds.
+    /// The median CPU time until the bug was found, in seconds. `None` if most base seeds found nothing.
+    pub median_cpu_s: Option<f64>,
+    /// The median number of runs, likewise.
+    pub median_runs: Option<u64>,
+    /// The CPU time of each base seed that found the bug, in seconds, ascending.
+    pub cpu_s: Vec<f64>,
+    /// The check that the fastest find violates.
+    pub check: Option<String>,
+    /// The kind of failure of that find.
+    pub bucket: Option<String>,
+    /// The seed of that find.
+    pub seed: Option<Seed>,
+    /// The number of faults in the shrunk repro. All strategies share one repro per bug.
+    pub faults: Option<usize>,
+    /// The number of other seeds, of fifty, with which the repro fails.
+    pub strength: Option<usize>,
+    /// The number of those seeds with which the repro passes if the bug is not planted.
+    pub passes: Option<usize>,
+    /// The number of runs that failed even without the bug. They do not count as finds.
+    pub others: u64,
+    /// How many runs fail only with the bug, but not in its way. They do not count as finds.
     #[serde(default)]
+    pub foreign: u64,
+    /// The first of these runs: kind of failure and seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other: Option<String>,
+    /// Why the repro needs many faults or fails with few other seeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
+    /// Whether the search had `--no-hint`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub no_hint: bool,
 }
 
-/// The figures by the bug's slug and the strategy's name.
+/// The results by name of the bug and name of the strategy.
 pub type Results = BTreeMap<String, BTreeMap<String, StrategyFigures>>;
 
 /// The results in a file; empty if the file does not exist.
@@ -43,7 +65,7 @@ pub fn read(path: &Path) -> Result<Results, String> {
 }
 
 fn parse(text: &str) -> Result<Results, String> {
-    json::parse(text).map_err(|error| format!("it has no results of `trial museum bench --save`: {error}"))
+    json::parse(text).map_err(|error| format!("it has no results of `cargo museum bench --save`: {error}"))
 }
 
 /// The strategy that found a bug soonest, with its figures. If none has a median, the one that found it from
@@ -53,12 +75,6 @@ pub fn best(rows: &BTreeMap<String, StrategyFigures>) -> Option<(&str, &Strategy
     rows.iter()
         .min_by(|(_, a), (_, b)| rank(a).total_cmp(&rank(b)).then(b.found_of.0.cmp(&a.found_of.0)))
         .map(|(name, row)| (&name[..], row))
-}
-
-/// The figures of the strongest shrunk scenario: the one that fails with most other seeds. Some strategies
-/// have none.
-pub fn shrunk(rows: &BTreeMap<String, StrategyFigures>) -> Option<&StrategyFigures> {
-    rows.values().filter(|row| row.faults.is_some()).max_by_key(|row| row.strength)
 }
 
 #[cfg(test)]
@@ -88,24 +104,12 @@ mod tests {
     }
 
     #[test]
-    fn the_strongest_shrunk_scenario_is_shown() {
-        let repro = |faults, strength| StrategyFigures { faults, strength, ..row(5, Some(1.0)) };
-        let rows = BTreeMap::from([
-            ("pct".into(), repro(None, None)),
-            ("portfolio".into(), repro(Some(3), Some(40))),
-            ("swarm".into(), repro(Some(1), Some(8))),
-        ]);
-        assert_eq!(shrunk(&rows).and_then(|row| row.faults), Some(3));
-        assert_eq!(shrunk(&BTreeMap::from([("pct".into(), repro(None, None))])), None);
-    }
-
-    #[test]
     fn another_format_is_refused_and_a_missing_file_is_empty() {
         assert_eq!(read(Path::new("no/such/results.json")), Ok(Results::new()));
-        assert!(parse("[]").is_err_and(|why| why.contains("no results of `trial museum bench")));
+        assert!(parse("[]").is_err_and(|why| why.contains("no results of `cargo museum bench")));
         let text = r#"{"a": {"swarm": {"found_of": [5, 5], "budget_s": 120.0, "median_cpu_s": 1.5,
-            "median_runs": 9, "faults": 2, "others": 0}}}"#;
-        let results = parse(text).expect("results with additional fields can be read");
+            "median_runs": 9, "faults": 2, "cpu_s": [], "others": 0}}}"#;
+        let results = parse(text).expect("the results can be read");
         assert_eq!(results["a"]["swarm"].faults, Some(2));
     }
 }

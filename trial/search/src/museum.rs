@@ -1,6 +1,4 @@
-//! What a search must know of planted bugs: which clusters can show one, and whether a failure is its own.
-
-pub mod owns;
+//! What a search must know of planted bugs: which clusters can show one.
 
 use trial_library::museum::{is_mutant, stories, story};
 use trial_model::museum::{Bug, Museum};
