@@ -202,6 +202,7 @@ fn simulate_here(scenario: &Scenario, seed: u64, options: &mut Options, prepare:
 
 fn put_reported_first(scenario: &Scenario, run: &mut Run) {
     if let Some(identity) = scenario.origin.as_ref().and_then(|it| it.report_first.as_ref()) {
+        let identity = crate::scenario::aliases::standard_name(identity);
         // A repro of an earlier version names no origin.
         let rank = |own: &str| (own != identity, crate::judge::failure::without_origin(own) != identity);
         run.violations.sort_by_key(|it| rank(&it.identity()));

@@ -139,7 +139,7 @@ test('a mistake says what is allowed, and no value of a wrong kind breaks the pa
   assert.match(await said('"brokers": 1,', '"brokers": 1, "broker_config": { "replica.lag.time.max.ms": "1s" },'), /^Line 6: .* cannot be `1s`; expected \w/);
   assert.match(await said('"pause": { "node": "broker-1" }', '"network_partition": { "sides": ["broker-1", "rest"] }'), /^Line 9: .*(list|sequence)/);
   await page.choose('.fault-form select', 'first');
-  await page.retype('[data-path="faults/0/do/cut/sides/0"]', '["broker-1"]');
+  await page.retype('[data-path="faults/0/do/network_partition/sides/0"]', '["broker-1"]');
   assert.match(await page.text(), /"network_partition": \{ "sides": \[\["broker-1"\], "rest"\] \}/);
   await page.tab.value('document.activeElement.blur(); document.querySelectorAll("#change details").forEach(it => (it.open = true))');
   await page.tab.until('document.querySelector("[data-path=about]") !== null');

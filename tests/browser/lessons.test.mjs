@@ -245,7 +245,7 @@ test('the start page counts failed sends as the report does', async () => {
   await tab.value('studio.picture.move(Infinity)');
   assert.match(await text(tab, '#faults'), /^In this run: at 3\.5\d* s, network partition between shop and all others for 3s\.$/);
   assert.match(await text(tab, '#ask .outcome'), /none lost max produce latency [34]\.\d s/);
-  const cut = { id: 'c', when: { at: '3501ms' }, do: { cut: { sides: [['shop'], ['rest']] } }, for: '3s' };
+  const cut = { id: 'c', when: { at: '3501ms' }, do: { network_partition: { sides: [['shop'], ['rest']] } }, for: '3s' };
   const said = report(`trial run lessons/living-cluster --set 'faults.1=${JSON.stringify(cut)}'`);
   const [, acked, failed] = said.match(/shop +(\d+) acknowledged, (\d+) failed/);
   await tab.value(`(({ versions, setup }) => {

@@ -31,7 +31,7 @@ async function assertShows(tab, seconds, statements, picture = VIEW) {
 
 test('a cut link and a slow link are visible in every scene', async () => {
   const faults = [
-    { id: 'cut', when: { at: '4s' }, do: { cut: { sides: [['broker-3'], ['broker-1']] } }, for: '500ms' },
+    { id: 'cut', when: { at: '4s' }, do: { network_partition: { sides: [['broker-3'], ['broker-1']] } }, for: '500ms' },
     { id: 'slow', when: { at: '5s' }, do: { slow_link: { from: 'billing-1', to: 'broker-1', by: '50ms' } }, for: '500ms' },
   ];
   const tab = await view('links', 'lessons/18-two-producers-one-transactional-id', `faults=${JSON.stringify(faults)}`, 'workload.1.processor.count=2', 'topology.request_costs={"others":{"each":"100us"}}');

@@ -33,7 +33,7 @@ ON_KAFKA = {
         "every": {"min": "1s", "mean": "3s", "max": "5s"},
         "lasts": {"min": "500ms", "mean": "2s", "max": "4s"},
         "keep": {"brokers": "nothing"},
-        "weights": {"crash": 1, "cut": 2, "pause": 1, "reset": 1},
+        "weights": {"crash": 1, "network_partition": 2, "pause": 1, "reset": 1},
     },
     "phases": {"chaos": "20s"},
 }

@@ -31,8 +31,8 @@ ROOT = Path(__file__).resolve().parents[2]
 TRIAL = os.environ.get("TRIAL", str(ROOT / "target/debug/trial-under-test"))
 # These folders test Trial itself.
 INTERNAL = {"bench", "excuses", "gate", "kafka", "museum", "regressions", "soak"}
-PLAIN = ["no_loss", "no_repeats", "no_gaps", "no_failed_steps"]
-REQUIREMENTS = {*PLAIN, "wait", "lag"}
+PLAIN = ["no_loss", "no_duplicate_processing", "no_gaps", "no_failed_steps"]
+REQUIREMENTS = {*PLAIN, "produce_latency", "lag"}
 # Keys that have a field in the workload.
 FIELDS = {"acks": "acks", "enable.idempotence": "idempotent", "max.in.flight.requests.per.connection": "max_in_flight"}
 LARGEST_VALUE = 10**7
@@ -72,7 +72,7 @@ def run(file: Path, seed: int, *changes: str) -> Result:
 
 
 def latency_limits(waits: list[Any]) -> dict[str, str]:
-    return {key: f"{2 * max(it[key] for it in waits) // 10**6 + 100}ms" for key in ("median", "longest")}
+    return {key: f"{2 * max(it[key] for it in waits) // 10**6 + 100}ms" for key in ("p50", "max")}
 
 
 @cache
@@ -83,7 +83,7 @@ def with_requirements(source: Path, work: Path, steps: int) -> Path | None:
         return None
     clients = first.document.get("clients", {})
     demands: dict[str, Any] = {name: name for name in PLAIN}
-    for name, role, field in [("wait", "producers", "all_waits"), ("lag", "groups", "waits")]:
+    for name, role, field in [("produce_latency", "producers", "all_waits"), ("lag", "groups", "waits")]:
         if waits := [it[field] for it in clients.get(role, []) if field in it]:
             demands[name] = {name: latency_limits(waits)}
     file = work / source.name

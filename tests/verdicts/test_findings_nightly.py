@@ -66,8 +66,8 @@ def test_a_paused_topic_is_a_stall_unless_it_is_a_changelog(folder: Path, use: s
     "action",
     [
         {"pause": {"node": "app"}},
-        {"cut": {"sides": [["app"], ["all:brokers"]]}},
-        {"cut": {"sides": [["app"], ["broker-1"]]}},
+        {"network_partition": {"sides": [["app"], ["all:brokers"]]}},
+        {"network_partition": {"sides": [["app"], ["broker-1"]]}},
         {"crash": {"node": "all:brokers"}},
         {"pause": {"node": "all:brokers"}},
         {"clock_offset": {"node": "app", "by": "-1h"}},

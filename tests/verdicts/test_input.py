@@ -111,7 +111,7 @@ def test_a_replay_is_identical_until_a_file_changes(shop: Shop, schema: dict[str
 
 def test_the_ledger_tells_values_with_equal_beginnings_apart(shop: Shop) -> None:
     given = {"value": "2026/01 " + "x" * 200 + " {id}"}
-    cut = {"cut": {"sides": [["leader:orders-0"], ["all:controllers", "followers:orders-0"]]}}
+    cut = {"network_partition": {"sides": [["leader:orders-0"], ["all:controllers", "followers:orders-0"]]}}
     faults = [{"id": "cut", "when": {"at": "4s"}, "do": cut, "for": "15s"}]
     phases = {"chaos": "20s", "settle": "20s"}
     for acks, code, told in [("all", 0, "41 acknowledged;"), ("1", 1, "31 lost"), ("0", 1, "id 710000009 to orders-0")]:

@@ -4,7 +4,7 @@ import pytest
 
 CRASH = [{"id": "crash", "when": {"at": "10s"}, "do": {"crash": {"node": "app"}}, "for": "3s"}]
 WRITER = {"feed": False, "require": ["no_loss"]}
-READER = {"require": ["no_gaps", {"lag": {"at_most": 0}}]}
+READER = {"require": ["no_gaps", {"lag": {"max_records": 0}}]}
 VERIFIED = {"verify": "parts.py all_booked", "faults": CRASH}
 
 
@@ -37,7 +37,7 @@ def test_broken(trial, name, scenario, verdict, why):
         ("connects_every_40_seconds", READER | {"verify": VERIFIED["verify"]}),
         ("needs_half_a_second_a_record", READER | {"verify": VERIFIED["verify"]}),
         ("subscribes_to_a_pattern", READER | VERIFIED),
-        ("relays_exactly_once", {"require": ["no_loss", "no_gaps", "no_repeats"], **VERIFIED}),
+        ("relays_exactly_once", {"require": ["no_loss", "no_gaps", "no_duplicate_processing"], **VERIFIED}),
         ("lingers_for_45_seconds", WRITER),
         ("sends_equal_tombstones_and_aborts_half", WRITER),
     ],

@@ -49,7 +49,7 @@ def test_a_hung_member_whose_pattern_only_the_broker_resolves_has_processed_noth
     [
         ("subscription", LAG, "lag", "subscriptions"),
         ("assignment", "no_stalls", "no_stalls", "assignments"),
-        ("batch", {"produce_latency": {"max": "1s"}}, "wait", "records"),
+        ("batch", {"produce_latency": {"max": "1s"}}, "produce_latency", "records"),
     ],
 )
 def test_a_requirement_is_not_judged_without_the_bytes_that_it_needs(trial, odd, required, rule, need):

@@ -10,8 +10,8 @@ from kafka_trial import Simulation, SimulationFailed
 
 BOOKS, BOOKED = "services.py books", "parts.py all_booked"
 UNCHECKED = "the programs' results were not checked"
-LAG = {"lag": {"group": "ledger", "at_most": 0, "longest": "10s"}}
-WAIT = {"wait": {"client": "app", "longest": "2s"}}
+LAG = {"lag": {"group": "ledger", "max_records": 0, "max": "10s"}}
+WAIT = {"produce_latency": {"client": "app", "max": "2s"}}
 
 
 def fault(lasts, at="5s", **action):
@@ -26,7 +26,7 @@ def seconds(result):
 
 
 def test_all_requirements_hold_for_a_healthy_producer_and_consumer(trial):
-    required = ["no_loss", "no_gaps", "no_repeats", "no_rewinds", "no_refusals", LAG, WAIT]
+    required = ["no_loss", "no_gaps", "no_duplicate_processing", "no_rewinds", "no_refusals", LAG, WAIT]
     result = trial("services.py writes all", BOOKS, feed=False, verify=BOOKED, require=required)
     result.expect("PASS", "app 150 acknowledged", "ledger 150 processed", without=[UNCHECKED])
 
@@ -51,7 +51,7 @@ def test_no_loss_counts_the_records_that_the_log_lacks(trial, words):
 
 def test_no_loss_holds_with_acks_all_and_wait_does_not(trial):
     result = trial("services.py writes all", feed=False, faults=LEADER_ISOLATED, require=["no_loss", WAIT])
-    result.expect("FAIL", "FAIL wait", "app 150 acknowledged;", without=["no_loss"])
+    result.expect("FAIL", "FAIL produce_latency", "app 150 acknowledged;", without=["no_loss"])
 
 
 def test_a_producer_that_stops_asking_is_no_bug_of_the_cluster(trial):
@@ -60,7 +60,7 @@ def test_a_producer_that_stops_asking_is_no_bug_of_the_cluster(trial):
 
 
 def test_lag_fails_for_a_hung_consumer(trial):
-    result = trial("services.py hangs", require=[{"lag": {"longest": "10s"}}])
+    result = trial("services.py hangs", require=[{"lag": {"max": "10s"}}])
     result.expect("FAIL", "FAIL lag", "had fetched the record, and did not commit it")
 
 
@@ -98,14 +98,14 @@ def test_a_short_hang_shows_between_frequent_commits(trial, interval, stall, ver
     result.expect(verdict)
 
 
-@pytest.mark.parametrize(("required", "offset"), [("no_gaps", 40), ("no_repeats", 0), ("no_rewinds", 0)])
+@pytest.mark.parametrize(("required", "offset"), [("no_gaps", 40), ("no_duplicate_processing", 0), ("no_rewinds", 0)])
 def test_a_seek_breaks_a_requirement(trial, required, offset):
     trial(f"services.py seeks {offset}", require=[required]).expect("FAIL", f"FAIL {required}")
 
 
-def test_the_wire_cannot_decide_no_repeats_after_a_redelivery(trial):
-    result = trial(BOOKS, faults=fault("1s", "9s", crash={"node": "app"}), require=["no_repeats"])
-    result.expect("INCONCLUSIVE", "no_repeats is undecided")
+def test_the_wire_cannot_decide_duplicates_after_a_redelivery(trial):
+    result = trial(BOOKS, faults=fault("1s", "9s", crash={"node": "app"}), require=["no_duplicate_processing"])
+    result.expect("INCONCLUSIVE", "no_duplicate_processing is undecided")
 
 
 @pytest.mark.parametrize(
@@ -113,7 +113,7 @@ def test_the_wire_cannot_decide_no_repeats_after_a_redelivery(trial):
     [
         (LAG, "group ledger never began"),
         ("no_gaps", "no consumer"),
-        ("no_repeats", "no consumer"),
+        ("no_duplicate_processing", "no consumer"),
         (WAIT, "sent no record"),
     ],
 )
@@ -178,7 +178,7 @@ def test_a_pause_before_the_commit_of_a_transaction_is_no_produce_latency(trial)
 
 
 def test_a_program_need_not_follow_its_own_topic(trial):
-    trial("services.py keeps_state_in_a_topic", require=[{"lag": {"at_most": 0}}]).expect("PASS")
+    trial("services.py keeps_state_in_a_topic", require=[{"lag": {"max_records": 0}}]).expect("PASS")
 
 
 def test_a_system_call_that_a_program_can_do_without_is_a_note(trial):
@@ -213,14 +213,15 @@ def test_updates_of_one_key_are_no_heartbeats(trial):
 
 
 def test_equal_batches_in_flight_are_different_records(trial):
-    result = trial("services.py repeats_itself", BOOKS, feed=False, require=["no_repeats"])
+    result = trial("services.py repeats_itself", BOOKS, feed=False, require=["no_duplicate_processing"])
     result.expect("PASS", "app 50 acknowledged")
 
 
 def test_a_later_record_with_the_same_value_is_no_retry(trial):
     faults = fault("8s", shutdown={"node": "followers:orders-0"})
-    result = trial("services.py never_retries", feed=False, faults=faults, require=[{"wait": {"longest": "30s"}}])
-    result.expect("FAIL", "FAIL wait")
+    required = [{"produce_latency": {"max": "30s"}}]
+    result = trial("services.py never_retries", feed=False, faults=faults, require=required)
+    result.expect("FAIL", "FAIL produce_latency")
 
 
 def test_the_wire_cannot_decide_the_latency_of_records_that_never_left_the_library(trial):
@@ -245,7 +246,7 @@ def test_the_wire_cannot_decide_no_gaps_for_what_a_dead_process_had_fetched(tria
 
 @pytest.mark.parametrize("programs", [["books_a_shard 0 1", "books_a_shard 2"], ["has_a_new_group_at_each_start"]])
 def test_a_group_does_not_lag_in_what_another_has_taken_over(trial, programs):
-    faults, required = fault("1s", "9s", crash={"node": "app"}), [{"lag": {"at_most": 0}}]
+    faults, required = fault("1s", "9s", crash={"node": "app"}), [{"lag": {"max_records": 0}}]
     trial(*(f"services.py {it}" for it in programs), faults=faults, verify=BOOKED, require=required).expect("PASS")
 
 

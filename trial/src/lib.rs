@@ -10,11 +10,11 @@ pub use trial_model::{
     museum::{Bug, Museum},
     time::Instant,
 };
+pub use trial_search::search::simulate;
 pub use trial_sim::{
     Action, Digest, Engine, Fault, Options, Run, Scenario, Scheduling,
     check::Violation,
     nth_seed,
-    simulate::simulate,
     trace::{Reader, Step, names::RunNames, world_event::WorldEvent},
 };
 
@@ -46,8 +46,8 @@ mod starter;
 pub mod cli;
 
 // The parts of the crates below that the program uses.
-use trial_library::{bucket, escape, explain, export, plot, scenario::json, shown, story};
-use trial_pages::{lesson, picture, site};
+use trial_library::{escape, explain, export, plot, scenario::json, shown, story};
+use trial_pages::{lesson, site};
 use trial_search::{campaign, confirm, interrupt, remedy, search, sweep};
 
 #[cfg(test)]

@@ -621,7 +621,7 @@ impl CheckName {
     pub const SOMETIMES: CheckName = CheckName("sometimes");
 }
 
-of_the_judge!(CheckName, super::aliases::stored_name);
+of_the_judge!(CheckName, super::aliases::standard_name);
 
 /// The name of an excuse, such as `lost_markers`, or `all`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

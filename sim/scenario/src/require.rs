@@ -17,12 +17,12 @@ pub enum Requirement {
     /// No known bug of Kafka 4.3.1 breaks a promise.
     NoKafkaBugs,
     /// No group processes a record twice, or one of an aborted transaction.
-    #[serde(alias = "no_duplicate_processing")]
+    #[serde(rename = "no_duplicate_processing", alias = "no_repeats")]
     NoRepeats,
     /// Every group processes each record: none is deleted unread.
     NoGaps,
     /// Limits for produce latency, such as `{ "client": "shop", "p99": "500ms" }`.
-    #[serde(alias = "produce_latency")]
+    #[serde(rename = "produce_latency", alias = "wait")]
     Wait(WaitLimits),
     /// Groups keep up with the producers, such as `{ "group": "billing", "max_records": 0 }`.
     Lag(LagLimits),
@@ -70,13 +70,13 @@ pub struct WaitLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
     /// Half of the records are acknowledged within this time, such as `"20ms"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "p50")]
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "p50", alias = "median")]
     pub median: Option<Span>,
     /// 99 % of the records are acknowledged within this time, such as `"500ms"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub p99: Option<Span>,
     /// Every record is acknowledged within this time, such as `"5s"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max")]
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "max", alias = "longest")]
     pub longest: Option<Span>,
 }
 
@@ -88,16 +88,16 @@ pub struct LagLimits {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
     /// How many records may be left at the end of the run, such as `0`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max_records")]
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "max_records", alias = "at_most")]
     pub at_most: Option<u64>,
     /// Half of the records are processed within this time after they were sent, such as `"100ms"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "p50")]
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "p50", alias = "median")]
     pub median: Option<Span>,
     /// 99 % of the records are processed within this time, such as `"5s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub p99: Option<Span>,
     /// Every record is processed within this time, such as `"30s"`.
-    #[serde(default, skip_serializing_if = "Option::is_none", alias = "max")]
+    #[serde(default, skip_serializing_if = "Option::is_none", rename = "max", alias = "longest")]
     pub longest: Option<Span>,
 }
 
@@ -106,7 +106,7 @@ pub struct LagLimits {
 #[serde(deny_unknown_fields)]
 pub struct GapLimit {
     /// The longest time without a controller, such as `"30s"`. The first election does not count.
-    #[serde(alias = "max")]
+    #[serde(rename = "max", alias = "longest")]
     pub longest: Span,
 }
 

@@ -151,11 +151,13 @@ impl Sufferings<'_> {
         let mut groups = run.clients.groups.iter().filter(|group| self.concerns(it, &group.group, true));
         let is_recent = it.acts_in(violation.at.0.saturating_sub(SLOW), violation.at.0);
         match violation.check {
-            "wait" => run.clients.producers.iter().filter(|it| is_named(&it.client)).any(|total| {
-                let usual = total.overall().map(|it| it.median);
-                (total.refused > 0 && self.fails_sends(it, &total.client))
-                    || self.delays(it, violation, &total.client, usual)
-            }),
+            "produce_latency" => {
+                run.clients.producers.iter().filter(|it| is_named(&it.client)).any(|total| {
+                    let usual = total.overall().map(|it| it.median);
+                    (total.refused > 0 && self.fails_sends(it, &total.client))
+                        || self.delays(it, violation, &total.client, usual)
+                })
+            }
             "lag" => groups.any(|total| {
                 is_named(&total.group)
                     && self.delays(it, violation, &total.group, total.waits.map(|it| it.median))
@@ -166,7 +168,7 @@ impl Sufferings<'_> {
                     && is_there
                     && groups.any(|it| if deletes { it.deleted > 0 } else { it.skipped > 0 })
             }
-            "no_repeats" => {
+            "no_duplicate_processing" => {
                 it.harms(Harm::Duplicates) && is_there && groups.any(|it| it.again + it.aborted > 0)
             }
             "no_loss" | "acked_records_are_readable" => {

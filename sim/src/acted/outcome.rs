@@ -222,9 +222,11 @@ pub(crate) fn add_mirror(run: &mut Run, config: &MirrorConfig) {
             let (value, default) = (config.get(key).unwrap_or_default(), MirrorConfig::default().get(key));
             let value = SettingValue { scope, key, owner: String::new(), value, default };
             let Some(mut it) = candidate(act, nth, value, &common) else { continue };
-            for (harm, check) in
-                [(Harm::Loss, "no_loss"), (Harm::Gaps, "no_gaps"), (Harm::Duplicates, "no_repeats")]
-            {
+            for (harm, check) in [
+                (Harm::Loss, "no_loss"),
+                (Harm::Gaps, "no_gaps"),
+                (Harm::Duplicates, "no_duplicate_processing"),
+            ] {
                 let is_broken = run.violations.iter().chain(&run.against).any(|it| it.check == check);
                 if it.may_be_named && is_broken && it.setting.harms.contains(&harm) {
                     it.setting.bears_on.push(check.into());

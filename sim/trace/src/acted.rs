@@ -145,11 +145,11 @@ impl ActedSetting {
     pub fn can_break(&self, check: &str) -> bool {
         use Harm::*;
         let harms: &[Harm] = match check {
-            "wait" => &[SlowWrites, FailedWrites, SlowReplicas, NoController, Outage],
+            "produce_latency" => &[SlowWrites, FailedWrites, SlowReplicas, NoController, Outage],
             "lag" => &[SlowReads, SlowWrites, FailedWrites, Gaps, SlowReplicas, NoController, Outage],
             "no_loss" => &[Loss, SlowReplicas, Outage],
             "no_gaps" => &[Gaps, Loss, SlowReads],
-            "no_repeats" | "no_rewinds" => &[Duplicates, Loss],
+            "no_duplicate_processing" | "no_rewinds" => &[Duplicates, Loss],
             "controller_gap" => &[NoController],
             _ => return true,
         };

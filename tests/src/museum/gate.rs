@@ -15,6 +15,7 @@ use trial_library::{
         values::{CheckName, Seed},
     },
 };
+use trial_search::search::simulate;
 use trial_sim::{
     Engine, Options, Run, Scenario,
     check::{self, CATALOGUE, CheckInfo, Violation},

@@ -8,6 +8,7 @@ use trial_library::{
     scenario::values::BugName,
 };
 use trial_model::museum::Bug;
+use trial_search::search::planned;
 use trial_sim::{Scenario, judge::consequences::leads_to};
 
 /// Whether the run fails in the bug's way when only this bug is planted.

@@ -24,21 +24,21 @@ const BASE: &str = r#"{ "version": 1, "name": "acted",
 
 /// A setting that breaks a requirement: its place, its value, the fault at 5 s, and the requirement.
 const CASES: &str = r#"
-    producer   linger.ms=900                             -                      {"wait":{"median":"100ms"}}
-    producer   buffer.memory=500                         -                      {"wait":{"longest":"5s"}}
-    producer   retries=0                                 shutdown,broker-1,15s  {"wait":{"longest":"5s"}}
-    topic      max.message.bytes=500                     -                      {"wait":{"longest":"5s"}}
-    topic      cleanup.policy=compact                    -                      {"wait":{"longest":"5s"}}
-    topic      min.insync.replicas=3                     shutdown,broker-3,15s  {"wait":{"longest":"5s"}}
+    producer   linger.ms=900                             -                      {"produce_latency":{"p50":"100ms"}}
+    producer   buffer.memory=500                         -                      {"produce_latency":{"max":"5s"}}
+    producer   retries=0                                 shutdown,broker-1,15s  {"produce_latency":{"max":"5s"}}
+    topic      max.message.bytes=500                     -                      {"produce_latency":{"max":"5s"}}
+    topic      cleanup.policy=compact                    -                      {"produce_latency":{"max":"5s"}}
+    topic      min.insync.replicas=3                     shutdown,broker-3,15s  {"produce_latency":{"max":"5s"}}
     topic      retention.ms=3000                         shutdown,billing,15s   "no_gaps"
     topic      retention.bytes=30000                     shutdown,billing,15s   "no_gaps"
-    consumer   fetch.min.bytes=100000                    -                      {"lag":{"median":"100ms"}}
-    consumer   session.timeout.ms=6000                   pause,billing,10s      "no_repeats"
-    consumer   session.timeout.ms=70000                  crash,billing,1s       {"lag":{"longest":"55s"}}
-    broker     replica.fetch.min.bytes=100000            -                      {"wait":{"median":"100ms"}}
-    broker     controlled.shutdown.enable=false          shutdown,broker-1,15s  {"wait":{"longest":"5s"}}
-    broker     broker.heartbeat.interval.ms=15000        -                      {"wait":{"longest":"2s"}}
-    controller broker.session.timeout.ms=18000           crash,broker-1,19s     {"wait":{"longest":"13s"}}
+    consumer   fetch.min.bytes=100000                    -                      {"lag":{"p50":"100ms"}}
+    consumer   session.timeout.ms=6000                   pause,billing,10s      "no_duplicate_processing"
+    consumer   session.timeout.ms=70000                  crash,billing,1s       {"lag":{"max":"55s"}}
+    broker     replica.fetch.min.bytes=100000            -                      {"produce_latency":{"p50":"100ms"}}
+    broker     controlled.shutdown.enable=false          shutdown,broker-1,15s  {"produce_latency":{"max":"5s"}}
+    broker     broker.heartbeat.interval.ms=15000        -                      {"produce_latency":{"max":"2s"}}
+    controller broker.session.timeout.ms=18000           crash,broker-1,19s     {"produce_latency":{"max":"13s"}}
 "#;
 
 fn base(fault: &str, required: &str) -> Value {
@@ -92,7 +92,7 @@ fn the_setting_that_breaks_a_requirement_comes_first() {
 
 #[test]
 fn settings_that_act_beside_the_failure_are_not_named() {
-    let mut all = base("pause,broker-1,4s", r#"{"wait":{"longest":"2s"}}"#);
+    let mut all = base("pause,broker-1,4s", r#"{"produce_latency":{"max":"2s"}}"#);
     all["workload"][0]["producer"]["config"]["linger.ms"] = json!(50);
     all["workload"][1]["consumer"]["config"]["fetch.min.bytes"] = json!(5000);
     all["topology"]["topics"][0]["config"]["retention.ms"] = json!(10_000);
@@ -105,7 +105,7 @@ fn settings_that_act_beside_the_failure_are_not_named() {
 
 #[test]
 fn expired_offsets_are_told() {
-    let mut all = base("shutdown,billing,65s", r#""no_repeats""#);
+    let mut all = base("shutdown,billing,65s", r#""no_duplicate_processing""#);
     all["topology"]["broker_config"]["offsets.retention.minutes"] = json!(1);
     all["phases"]["chaos"] = json!("75s");
     assert_told(&all, "offsets.retention.minutes=1 expired the committed offsets (billing)");
@@ -113,7 +113,7 @@ fn expired_offsets_are_told() {
 
 #[test]
 fn the_retention_that_fills_a_disk_is_told() {
-    let mut all = base("-", r#"{"wait":{"longest":"5s"}}"#);
+    let mut all = base("-", r#"{"produce_latency":{"max":"5s"}}"#);
     all["topology"]["disk"] = json!({ "capacity": "2MB" });
     all["workload"][0]["producer"]["size"] = json!("15kB");
     all["phases"]["settle"] = json!("2s");

@@ -13,7 +13,7 @@ fn paused(pauses: &[(&str, &str)]) -> Value {
         "workload": [{ "producer": { "name": "p", "topic": "orders", "rate": "2/s" } }],
         "faults": pauses.iter().enumerate().map(fault).collect::<Vec<_>>(),
         "phases": { "chaos": "25s", "settle": "20s" },
-        "require": [{ "wait": { "longest": "3s" } }],
+        "require": [{ "produce_latency": { "max": "3s" } }],
     })
 }
 
@@ -86,7 +86,8 @@ fn changes_of_random_faults_and_of_the_latest_run_can_be_typed() {
 
 #[test]
 fn a_fault_of_the_second_cluster_is_a_cause() {
-    let (project, what) = (project!("second-causes"), "regions/mirror-crash --require no_repeats");
+    let (project, what) =
+        (project!("second-causes"), "regions/mirror-crash --require no_duplicate_processing");
     let (_, printed) = project.trial(&format!("explain {what} --forks 0 --runs 3"));
     assert!(printed.contains("--without-fault second:crash no violation"), "{printed}");
     assert_eq!(project.trial(&format!("run {what} --without-fault second:crash")).0, 0);

@@ -102,11 +102,11 @@ fn only_the_directory_of_the_metadata_log_takes_both_roles_down() {
 fn faults_name_whole_machines() {
     let cases = [
         (
-            json!({ "cut": { "sides": [["broker-1"], ["rest"]] } }),
+            json!({ "network_partition": { "sides": [["broker-1"], ["rest"]] } }),
             "between broker-1 controller-1 and all others",
         ),
         (
-            json!({ "cut": { "sides": [["broker-1"], ["controller-1"]] } }),
+            json!({ "network_partition": { "sides": [["broker-1"], ["controller-1"]] } }),
             "no effect, broker-1 and controller-1 are one process",
         ),
         (
@@ -135,7 +135,7 @@ fn random_faults_of_brokers_keep_the_majority_of_controllers() {
 #[test]
 fn the_outage_needs_combined_nodes() {
     let mut it = trial_tests::scenario("outages/combined-nodes");
-    assert!(simulate(&it, 1, Options::default()).violations.iter().any(|it| it.check == "wait"));
+    assert!(simulate(&it, 1, Options::default()).violations.iter().any(|it| it.check == "produce_latency"));
     it.topology.combined = 0;
     assert!(simulate(&it, 1, Options::default()).kept());
 }

@@ -117,7 +117,7 @@ fn a_coordinator_before_4_3_skips_no_marker() {
 
 #[test]
 fn the_timeouts_of_servers_follow_the_wall_clock() {
-    let cut = json!({ "cut": { "sides": [["controller:active"], ["rest"]] } });
+    let cut = json!({ "network_partition": { "sides": [["controller:active"], ["rest"]] } });
     let pause = json!({ "pause": { "node": "broker-2" } });
     // Without the jumps, these events come at 6.8, 7.8, 7.8, 8.2 and 6.1 s.
     for (controllers, (node, at, by), (act, lasts), kind, seconds) in [

@@ -42,7 +42,7 @@ fn text(bytes: &[u8]) -> String {
 
 /// Arguments for each command that lists `--report`, with its exit code. Whether its test cases are a verdict: then they
 /// agree with the exit code.
-const REPORTING: [(&[&str], i32, bool); 18] = [
+const REPORTING: [(&[&str], i32, bool); 16] = [
     (&["run", "small.scenario.json"], 0, true),
     (&["run", FAILING, "--plant", "truncate-to-local-hw"], 1, true),
     (&["run", "small.scenario.json", "--set", "faults=[]"], 3, true),

@@ -110,7 +110,7 @@ fn the_states_add_up_to_what_was_sent_and_to_the_logs() {
         ]);
         let nemesis = json!({ "between": ["7s", "24s"], "every": { "min": "200ms", "mean": "1s", "max": "3s" }, "at_most": 3,
             "lasts": { "min": "1s", "mean": "6s", "max": "15s" }, "keep": { "brokers": "nothing" },
-            "weights": { "power_loss": 3, "cut": 3, "client_restart": 2, "reset": 1 } });
+            "weights": { "power_loss": 3, "network_partition": 3, "client_restart": 2, "reset": 1 } });
         let values = Arc::new(Mutex::new(Values::default()));
         let options = Options { readers: vec![Box::new(Collector(values.clone()))], ..Options::default() };
         let run = trial::simulate(&scenario(workload, json!({ "nemesis": nemesis })), seed, options);
@@ -152,7 +152,7 @@ fn the_states_add_up_to_what_was_sent_and_to_the_logs() {
 #[test]
 fn a_group_with_latest_misses_the_first_records_of_new_partitions() {
     let with = |from, age| {
-        let required = json!({ "require": ["no_gaps", { "lag": { "at_most": 0 } }] });
+        let required = json!({ "require": ["no_gaps", { "lag": { "max_records": 0 } }] });
         run(&scenario(json!([producer("all"), consumer(from, age), more_partitions()]), required))
     };
     let late = with("latest", 20_000);
@@ -171,11 +171,11 @@ fn records_without_a_response_count_with_their_latency_so_far() {
     let phases = json!({ "chaos": "20s", "settle": "10s" });
     let run = run(&scenario(
         workload,
-        json!({ "topology": topology, "phases": phases, "require": [{ "wait": { "longest": "15s" } }] }),
+        json!({ "topology": topology, "phases": phases, "require": [{ "produce_latency": { "max": "15s" } }] }),
     ));
     let api = &run.clients.producers[0];
     assert!(api.refused == 0 && api.count(&[Produced::Pending]) > 200, "{api:?}");
-    assert!(broken(&run).contains(&"wait"), "{:?}", run.violations);
+    assert!(broken(&run).contains(&"produce_latency"), "{:?}", run.violations);
     assert!(
         run.timeline.clients[0].waits.iter().flatten().any(|it| it.longest > 15_000_000_000),
         "plots show them"
@@ -185,9 +185,9 @@ fn records_without_a_response_count_with_their_latency_so_far() {
 /// `scenarios/gate/` has a run in which each of them fails.
 #[test]
 fn every_requirement_holds_in_a_healthy_run() {
-    let required = json!(["no_loss", "no_kafka_bugs", "no_repeats", "no_gaps", "no_failed_steps", "no_refusals", "no_rewinds",
-        { "wait": { "longest": "2s" } }, { "lag": { "group": "store", "at_most": 0, "longest": "10s" } },
-        { "controller_gap": { "longest": "1s" } }, { "no_excuse": "all" }, "no_client_findings", "no_stalls",
+    let required = json!(["no_loss", "no_kafka_bugs", "no_duplicate_processing", "no_gaps", "no_failed_steps", "no_refusals", "no_rewinds",
+        { "produce_latency": { "max": "2s" } }, { "lag": { "group": "store", "max_records": 0, "max": "10s" } },
+        { "controller_gap": { "max": "1s" } }, { "no_excuse": "all" }, "no_client_findings", "no_stalls",
         "no_stale_brokers", "no_skipped_offsets", "no_unfetched_commits", "no_zombie_commits", "no_sequence_reuse",
         "no_busy_retries", "no_missed_heartbeats", "no_crash_loop", { "availability": { "min": 1 } },
         { "time_to_recover": { "max": "1s" } }]);

@@ -114,7 +114,7 @@ fn operators_delete_groups_and_offsets_that_nobody_uses() {
 fn a_slow_log_stops_healthy_ones_through_the_request_handlers_that_they_share() {
     let file = trial_tests::root().join("scenarios/disks/slow-log-holds-all-handlers.scenario.json");
     let text = std::fs::read_to_string(file).expect("can be read");
-    let limit = r#""require": [{ "wait": { "client": "shop", "longest": "1s" } }], "phases""#;
+    let limit = r#""require": [{ "produce_latency": { "client": "shop", "max": "1s" } }], "phases""#;
     let text = text.replace(r#""phases""#, limit);
     for (handlers, kept) in [("2", false), ("16", true)] {
         let text = text.replace(r#""num.io.threads": 2"#, &format!(r#""num.io.threads": {handlers}"#));

@@ -29,7 +29,7 @@ fn what_is_above_a_limit_is_refused() {
         |count: u32| Value::from((0..count).map(|nth| format!("/d{nth}")).collect::<Vec<_>>().join(","));
     let readers =
         (0..10).map(|nth| json!({ "consumer": { "name": format!("c{nth}x"), "topic": "o", "count": 1000 } }));
-    let waits = (0..20_001).map(|nth| json!({ "wait": { "longest": format!("{nth}ms") } }));
+    let waits = (0..20_001).map(|nth| json!({ "produce_latency": { "max": format!("{nth}ms") } }));
     let cases = [
         ("topology/broker_config/offsets.topic.num.partitions", json!(2_000_000_000), "at most 9996"),
         ("topology/broker_config/transaction.state.log.num.partitions", json!(9_995), "at most 9994"),

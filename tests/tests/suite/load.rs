@@ -75,8 +75,8 @@ fn a_mistake_that_is_an_outage_has_a_note_and_is_replayed() {
     let hasty = json!({ "consumer": { "name": "ingest", "topic": "exports", "group": "ingest",
         "config": { "session.timeout.ms": 5_000, "auto.offset.reset": "earliest" } } });
     for (workload, required, error, broken) in [
-        (json!([large]), &latency, "MESSAGE_TOO_LARGE", "wait"),
-        (json!([slow]), &latency, "INVALID_TRANSACTION_TIMEOUT", "wait"),
+        (json!([large]), &latency, "MESSAGE_TOO_LARGE", "produce_latency"),
+        (json!([slow]), &latency, "INVALID_TRANSACTION_TIMEOUT", "produce_latency"),
         (
             json!([producer(json!({ "rate": "1/s" })), hasty]),
             &json!({ "lag": { "max_records": 0 } }),

@@ -167,7 +167,7 @@ fn a_replaced_coordinator_shows_no_rebalance() {
             { "producer": { "name": "p", "topic": "orders", "rate": "1/s" } },
             { "consumer": { "name": "c", "topic": "orders", "group": "g", "config": member } },
         ],
-        "faults": [{ "id": "cut", "when": { "at": "6s" }, "do": { "cut": { "sides": sides } }, "for": "14s" }],
+        "faults": [{ "id": "cut", "when": { "at": "6s" }, "do": { "network_partition": { "sides": sides } }, "for": "14s" }],
         "phases": { "chaos": "20s", "settle": "20s" },
     });
     // The member moves to broker-2 in time. At 16 s broker-1 expires its session, which no longer concerns the group.

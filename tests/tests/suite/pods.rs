@@ -114,7 +114,7 @@ fn a_paused_broker_passes_a_tcp_probe_and_fails_a_request() {
 
 #[test]
 fn sigkill_after_the_grace_period_costs_a_recovery() {
-    let (_, events) = run("grace-period", json!({}), &["wait"]);
+    let (_, events) = run("grace-period", json!({}), &["produce_latency"]);
     assert_eq!((events.seconds("pod.kill"), events.seconds("logs.load")), (vec![40, 120], vec![41, 121]));
     let (_, events) =
         run("grace-period", json!({ "topology/pods/brokers/termination_grace_period": "60s" }), &[]);
@@ -123,7 +123,7 @@ fn sigkill_after_the_grace_period_costs_a_recovery() {
 
 #[test]
 fn a_late_volume_holds_a_new_pod_but_no_restarted_container() {
-    let (_, events) = run("late-volume", json!({}), &["wait"]);
+    let (_, events) = run("late-volume", json!({}), &["produce_latency"]);
     assert_eq!(events.seconds("broker-1 broker.state recovery"), [0, 104]);
     let (run, _) = run("late-volume", json!({ "faults/1/do": { "crash": { "node": "broker-1" } } }), &[]);
     assert!(!run.faults[0].hit);
@@ -131,7 +131,7 @@ fn a_late_volume_holds_a_new_pod_but_no_restarted_container() {
 
 #[test]
 fn a_drain_keeps_the_disruption_budget() {
-    assert_eq!(run("node-drain", json!({}), &["wait"]).1.seconds("pod.delete"), [15, 15, 15]);
+    assert_eq!(run("node-drain", json!({}), &["produce_latency"]).1.seconds("pod.delete"), [15, 15, 15]);
     assert_eq!(run("node-drain", json!({ "topology/pods/max_unavailable": 1 }), &[]).1.deleted().len(), 3);
     let (run, _) = run("node-drain", json!({ "topology/pods/max_unavailable": 0 }), &[]);
     assert!(run.faults[0].what.ends_with("because the PodDisruptionBudget has maxUnavailable 0"));
@@ -139,7 +139,7 @@ fn a_drain_keeps_the_disruption_budget() {
 
 #[test]
 fn a_stateful_set_waits_for_readiness_and_strimzi_for_the_isr() {
-    run("rolling-update", json!({}), &["wait"]);
+    run("rolling-update", json!({}), &["produce_latency"]);
     let (_, events) = run(
         "rolling-update",
         json!({ "topology/pods/brokers/readiness_probe": { "check": "in_sync" } }),

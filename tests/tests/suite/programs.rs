@@ -143,7 +143,7 @@ fn faults_may_name_the_coordinators_of_a_program() {
 
 #[test]
 fn programs_reach_each_other_by_name_and_a_cut_delays_their_bytes() {
-    let cut = fault("4s", json!({ "cut": { "sides": [["asking"], ["echoing"]] } }), "16s");
+    let cut = fault("4s", json!({ "network_partition": { "sides": [["asking"], ["echoing"]] } }), "16s");
     let mut server = guest("echoing");
     server["hosts"] = json!(["db"]);
     let text = folder(

@@ -58,12 +58,17 @@ fn every_command_and_option_of_the_help_is_promised() {
         paths.extend(
             rows_of(&help, "Commands:").filter(|name| *name != "help").map(|name| format!("{path} {name}")),
         );
-        let is_its_line = |command: &str| format!("{command} ").starts_with(&format!(" {path} "));
+        let is_its_line = |command: &str| {
+            let mut words = command.split_whitespace();
+            path.split(' ')
+                .all(|name| words.next().is_some_and(|word| word.split('|').any(|one| one == name)))
+        };
         let lines = promised().filter(|(command, _)| command.is_empty() || is_its_line(command));
         let listed: Vec<&str> =
             lines.flat_map(|(_, options)| options).filter_map(|word| word.split('=').next()).collect();
-        let shown =
-            rows_of(&help, "").filter(|word| word.starts_with('-')).map(|word| word.trim_end_matches('.'));
+        let shown = rows_of(&help, "")
+            .filter(|word| word.starts_with('-'))
+            .filter_map(|word| word.split(['.', '[']).next());
         let lacking: Vec<String> =
             shown.filter(|word| *word != "--help" && !listed.contains(word)).map(String::from).collect();
         if !lacking.is_empty() || !promised().any(|(command, _)| is_its_line(command)) {

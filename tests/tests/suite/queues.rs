@@ -37,8 +37,10 @@ const PASS: &str = r#""expect": "pass""#;
 
 #[test]
 fn the_clients_the_requirement_the_explanation_and_the_story_agree_on_the_queue() {
-    let scenario =
-        changed(LESSON, &[(PASS, r#""require": [{ "wait": { "client": "shop", "longest": "1s" } }]"#)]);
+    let scenario = changed(
+        LESSON,
+        &[(PASS, r#""require": [{ "produce_latency": { "client": "shop", "max": "1s" } }]"#)],
+    );
     let (run, story) = told(&scenario);
     const PART: &str = "2.5 s: 2.5 s in the request queue of broker-1";
     let lines = clients::lines(&run.clients).join("\n");
@@ -58,7 +60,7 @@ fn the_clients_the_requirement_the_explanation_and_the_story_agree_on_the_queue(
 #[test]
 fn a_record_that_reaches_its_group_late_has_its_part_in_the_queue() {
     let reader = r#""workload": [{ "consumer": { "name": "reader", "topic": "orders" } },"#;
-    let limit = r#""require": [{ "lag": { "longest": "1s" } }]"#;
+    let limit = r#""require": [{ "lag": { "max": "1s" } }]"#;
     let scenario = changed(LESSON, &[(r#""workload": ["#, reader), (PASS, limit)]);
     let (run, _) = told(&scenario);
     let group = &run.clients.groups[0];
@@ -77,8 +79,11 @@ fn a_record_that_reaches_its_group_late_has_its_part_in_the_queue() {
 #[test]
 fn a_wait_with_another_cause_is_not_blamed_on_a_queue() {
     let slow_log = r#""slow_log": { "node": "broker-1", "partition": "audit-0", "by": "1s" }"#;
-    let limit = r#""require": [{ "wait": { "client": "shop", "longest": "1s" } }]"#;
-    for fault in [r#""pause": { "node": "broker-2" }"#, r#""cut": { "sides": [["broker-1"], ["rest"]] }"#] {
+    let limit = r#""require": [{ "produce_latency": { "client": "shop", "max": "1s" } }]"#;
+    for fault in [
+        r#""pause": { "node": "broker-2" }"#,
+        r#""network_partition": { "sides": [["broker-1"], ["rest"]] }"#,
+    ] {
         let sessions = r#""brokers": 3, "controller_config": { "broker.session.timeout.ms": 2500 },"#;
         let scenario = changed(LESSON, &[(slow_log, fault), (PASS, limit), (r#""brokers": 3,"#, sessions)]);
         let (run, story) = told(&scenario);

@@ -34,7 +34,7 @@ fn a_fault_takes_a_whole_rack() {
         ),
         (r#"{ "pause": { "node": "all:rack-of:broker-2" } }"#, "pause broker-2, broker-4, broker-6"),
         (
-            r#"{ "cut": { "sides": [["rack:b"], ["rest"]] } }"#,
+            r#"{ "network_partition": { "sides": [["rack:b"], ["rest"]] } }"#,
             "network partition between broker-2 broker-4 broker-6 and all others",
         ),
         (

@@ -60,7 +60,7 @@ fn a_mirror_that_is_kept_copies_the_rest_when_the_source_is_back() {
 fn a_group_without_offsets_in_the_target_begins_by_its_reset_policy() {
     let (again, total) = run("failover", &[(SYNC, json!(false))]);
     assert_eq!(total.groups[0].again, total.copied, "{total:?}");
-    assert!(objection(&again, "no_repeats").contains("sync.group.offsets.enabled is false"));
+    assert!(objection(&again, "no_duplicate_processing").contains("sync.group.offsets.enabled is false"));
     let slow = ("workload/1/consumer/per_record", json!("20ms"));
     let (skips, total) =
         run("failover", &[(SYNC, json!(false)), ("workload/1/consumer/from", json!("latest")), slow]);
@@ -76,7 +76,7 @@ fn a_planned_switch_is_exact_only_with_a_sync_for_every_record() {
     let scenario = changed("regions/planned-switch", &[usual]).expect("the change is valid");
     let broken: Vec<&str> =
         simulate(&scenario, 1, Options::default()).violations.iter().map(|it| it.check).collect();
-    assert_eq!(broken, ["no_repeats"]);
+    assert_eq!(broken, ["no_duplicate_processing"]);
 }
 
 #[test]
@@ -84,8 +84,8 @@ fn a_crash_repeats_the_records_since_the_stored_offsets_and_a_shutdown_none() {
     let (run_with_crash, crashed) = run("mirror-crash", &[]);
     assert!((20..=100).contains(&crashed.again), "{crashed:?}");
     assert_eq!((missing(&crashed), crashed.groups[0].again), (0, crashed.again));
-    assert!(objection(&run_with_crash, "no_repeats").contains("copied twice"));
-    changed("regions/mirror-crash", &[("require", json!(["no_repeats"]))])
+    assert!(objection(&run_with_crash, "no_duplicate_processing").contains("copied twice"));
+    changed("regions/mirror-crash", &[("require", json!(["no_duplicate_processing"]))])
         .expect("the second cluster has a reader");
     let shutdown = json!({ "shutdown": { "node": "mirror" } });
     let (_, closed) = run("mirror-crash", &[("second_cluster/faults/0/do", shutdown)]);
@@ -144,8 +144,7 @@ fn a_refused_copy_fails_the_task() {
 #[test]
 fn the_run_is_the_same_from_either_cluster() {
     let mut scenario = trial_tests::scenario("regions/failover");
-    let nemesis =
-        json!({ "between": ["3s", "30s"], "every": "2s", "weights": { "crash": 1, "cut": 1, "pause": 1 } });
+    let nemesis = json!({ "between": ["3s", "30s"], "every": "2s", "weights": { "crash": 1, "network_partition": 1, "pause": 1 } });
     scenario.nemesis = serde_json::from_value(nemesis).expect("it is a nemesis");
     scenario.second_cluster.as_mut().expect("it has one").nemesis = scenario.nemesis.clone();
     let other = scenario.of_other_cluster().expect("it has two clusters");

@@ -26,13 +26,13 @@ fn every_outage_has_a_remedy() {
     let outages = [
         ("power-loss", "no_loss", "flush.messages=1"),
         ("rack-loss", "no_loss", "broker.rack of each broker"),
-        ("paused-pod", "no_repeats", "isolation.level=read_committed"),
-        ("slow-disk", "wait", "replica.lag.time.max.ms=10000"),
-        ("busy-controller", "wait", "num.io.threads=8 for controllers"),
+        ("paused-pod", "no_duplicate_processing", "isolation.level=read_committed"),
+        ("slow-disk", "produce_latency", "replica.lag.time.max.ms=10000"),
+        ("busy-controller", "produce_latency", "num.io.threads=8 for controllers"),
         ("retention", "no_gaps", "retention.ms=604800000"),
         ("deployment", "lag", "group.instance.id for each member"),
-        ("expired-certificates", "wait", "renew the certificates in time"),
-        ("session-ends", "wait", "a client library that re-authenticates"),
+        ("expired-certificates", "produce_latency", "renew the certificates in time"),
+        ("session-ends", "produce_latency", "a client library that re-authenticates"),
     ];
     for (name, requirement, remedy) in
         outages.into_iter().skip(searched(5, 0) as usize).step_by(searched(3, 1) as usize)
@@ -136,7 +136,7 @@ fn a_setting_that_makes_records_less_safe_is_never_recommended() {
           "topics": [{ "name": "orders", "replication": 2, "config": { "min.insync.replicas": 2 } }] },
         "workload": [{ "producer": { "name": "shop", "topic": "orders", "rate": "2/s" } }],
         "faults": [{ "id": "gone", "when": { "at": "4s" }, "do": { "shutdown": { "node": "broker-2" } } }],
-        "phases": { "chaos": "15s", "settle": "30s" }, "require": [{ "wait": { "longest": "5s" } }] }"#,
+        "phases": { "chaos": "15s", "settle": "30s" }, "require": [{ "produce_latency": { "max": "5s" } }] }"#,
     );
     let found = found(&scenario, 0);
     assert!(
@@ -158,7 +158,7 @@ fn a_group_that_polls_late_gets_the_advice_that_costs_nothing() {
           { "producer": { "name": "shop", "topic": "in", "rate": "50/s", "records": 200 } },
           { "consumer": { "name": "app", "topic": "in", "group": "g", "per_record": "20ms", "commits": "after",
                           "config": { "max.poll.interval.ms": 2000 } } } ],
-        "phases": { "chaos": "10s", "settle": "10s" }, "require": ["no_repeats"] }"#,
+        "phases": { "chaos": "10s", "settle": "10s" }, "require": ["no_duplicate_processing"] }"#,
     );
     let found = found(&scenario, 0);
     assert!(found.tried.iter().any(|it| it.is_remedy() && it.name() == "max.poll.interval.ms=300000"));
@@ -222,7 +222,8 @@ fn expired_offsets_are_kept_for_longer() {
         "workload/0/producer/records=10",
         "phases/chaos=95s",
     ];
-    let text = assert_cure(&small(r#""no_repeats""#, &options), "offsets.retention.minutes=10080");
+    let text =
+        assert_cure(&small(r#""no_duplicate_processing""#, &options), "offsets.retention.minutes=10080");
     assert!(text.contains("holds for outages up to 5 min, the longest tried"), "{text}");
     assert!(!text.contains("check.interval"), "{text}");
 }

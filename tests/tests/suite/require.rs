@@ -116,7 +116,9 @@ fn a_passing_run_that_cost_records_is_explained() {
     fs::write(dir.join("gone.scenario.json"), gone).expect("the scenario can be written");
     let (code, said) = trial(&dir, &[&["explain", "gone.scenario.json"], &quick[..]].concat());
     assert!(code == 0 && said.contains("the first failed send"), "{code} {said}");
-    for (requirement, mark) in [("no_gaps", "was unread"), ("no_repeats", "◀ here: read again (see ")] {
+    for (requirement, mark) in
+        [("no_gaps", "was unread"), ("no_duplicate_processing", "◀ here: read again (see ")]
+    {
         let witness = root().join("scenarios/gate").join(format!("{requirement}.scenario.json"));
         let (code, said) = trial(&dir, &[&["explain", &witness.to_string_lossy()], &quick[..]].concat());
         let said = said.split_whitespace().collect::<Vec<_>>().join(" ");

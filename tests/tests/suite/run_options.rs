@@ -126,8 +126,8 @@ fn times_and_seeds_are_spelled_alike_in_all_commands() {
 #[test]
 fn requirements_are_listed_by_their_standard_names() {
     let project = project!("requirement-names");
-    expect(&project, "list requirements", 0, " produce_latency (wait) ");
-    expect(&project, "list requirements --format json", 0, r#""name": "wait""#);
+    expect(&project, "list requirements", 0, " produce_latency Produce latency ");
+    expect(&project, "list requirements --format json", 0, r#""name": "produce_latency""#);
 }
 
 #[test]

@@ -135,12 +135,12 @@ fn presets_of_costs_are_checked() {
 fn requirements_that_mean_nothing_are_reported() {
     for (require, expected) in [
         (r#""no_los""#, "did you mean `no_loss`"),
-        (r#"{ "wait": {} }"#, "needs `p50`, `p99` or `max`"),
-        (r#"{ "wait": { "client": "p2", "p99": "1s" } }"#, "there is no producer `p2`"),
-        (r#"{ "wait": { "p99": 500 } }"#, "ms"),
-        (r#"{ "lag": { "group": "bill", "at_most": 0 } }"#, "there is no consumer group `bill`"),
+        (r#"{ "produce_latency": {} }"#, "needs `p50`, `p99` or `max`"),
+        (r#"{ "produce_latency": { "client": "p2", "p99": "1s" } }"#, "there is no producer `p2`"),
+        (r#"{ "produce_latency": { "p99": 500 } }"#, "ms"),
+        (r#"{ "lag": { "group": "bill", "max_records": 0 } }"#, "there is no consumer group `bill`"),
         (r#""no_loss", "no_loss""#, "`no_loss` is required twice"),
-        (r#""no_loss", { "wait": { "longest": "5s" } }"#, "no problem"),
+        (r#""no_loss", { "produce_latency": { "max": "5s" } }"#, "no problem"),
     ] {
         let problems = problems_of(&spoiled(r#""phases""#, &format!(r#""require": [{require}], "phases""#)));
         assert!(problems.contains(expected), "{require} should say {expected}:\n{problems}");
@@ -367,8 +367,8 @@ mistakes! {
     promise_twice: r#""check": "replicas_agree" },"# => r#""check": "replicas_agree" }, { "check": "replicas_agree" },"#;
     expects_what_is_not_checked: r#""expect": "pass""# => r#""expect": { "violates": "no_duplicates" }"#;
     nemesis_after_the_chaos: r#""between": ["1s", "14s"]"# => r#""between": ["1s", "24s"]"#;
-    nemesis_of_nothing: r#""weights": { "crash": 2, "cut": 1 }"# => r#""weights": { "crash": 0 }"#;
-    nemesis_of_unknown_kind: r#""weights": { "crash": 2, "cut": 1 }"# => r#""weights": { "crash": 2, "partition": 1 }"#;
+    nemesis_of_nothing: r#""weights": { "crash": 2, "network_partition": 1 }"# => r#""weights": { "crash": 0 }"#;
+    nemesis_of_unknown_kind: r#""weights": { "crash": 2, "network_partition": 1 }"# => r#""weights": { "crash": 2, "partition": 1 }"#;
     after_wide_characters: r#""about": "the base""# => r#""about": "é→名", "abuot": "twice as wide""#;
 }
 

@@ -63,7 +63,7 @@ fn healthy() -> Value {
             { "producer": { "name": "checkout", "topic": "payments", "rate": "50/s" } },
             { "consumer": { "name": "ledger", "topic": "payments", "group": "ledger", "count": 2 } }],
         "phases": { "chaos": "12s" },
-        "require": [{ "wait": { "longest": "500ms" } }, { "lag": { "p99": "500ms" } }] })
+        "require": [{ "produce_latency": { "max": "500ms" } }, { "lag": { "p99": "500ms" } }] })
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn a_cluster_that_runs_survives_a_zone_and_one_that_started_under_load_may_not()
     file["faults"] = json!([{ "id": "zone", "when": { "at": "10s" }, "for": "60s",
         "do": { "crash": { "node": "rack:a", "lose_unsynced": true } } }]);
     file["phases"] = json!({ "chaos": "75s", "settle": "30s" });
-    file["require"] = json!(["no_loss", { "wait": { "longest": "45s" } }]);
+    file["require"] = json!(["no_loss", { "produce_latency": { "max": "45s" } }]);
     let (running, seen) = run(&file, 12);
     assert!(running.kept(), "{:?}", running.violations);
     assert_eq!(seen.brokers["payments"].len(), 12);
@@ -117,7 +117,7 @@ fn a_broker_that_cannot_come_is_not_waited_for() {
     let faults = [
         (json!({ "crash": { "node": "broker-4" } }), 4_000),
         (json!({ "pause": { "node": "broker-4" } }), 4_000),
-        (json!({ "cut": { "sides": [["broker-4"], ["rest"]] } }), 9_000),
+        (json!({ "network_partition": { "sides": [["broker-4"], ["rest"]] } }), 9_000),
     ];
     for (act, latest) in faults {
         let mut file = healthy();
@@ -182,7 +182,7 @@ fn readers_with(faults: Value) -> impl Iterator<Item = (Value, Run)> {
 
 #[test]
 fn a_fault_that_delays_the_first_start_of_a_reader_is_latency() {
-    let cut = json!({ "cut": { "sides": [["app:ledger"], ["rest"]] } });
+    let cut = json!({ "network_partition": { "sides": [["app:ledger"], ["rest"]] } });
     for (reader, run) in
         readers_with(json!([{ "id": "cut", "when": { "at": "0s" }, "do": cut, "for": "15s" }]))
     {
@@ -212,7 +212,7 @@ fn a_fault_that_does_not_delay_the_first_start_is_no_latency() {
 #[test]
 fn a_short_crash_is_not_why_a_group_that_is_cut_off_does_not_begin() {
     let faults = json!([
-        { "id": "cut", "when": { "at": "0s" }, "do": { "cut": { "sides": [["app:ledger"], ["rest"]] } }, "for": "15s" },
+        { "id": "cut", "when": { "at": "0s" }, "do": { "network_partition": { "sides": [["app:ledger"], ["rest"]] } }, "for": "15s" },
         { "id": "crash", "when": { "at": "2s" }, "do": { "crash": { "node": "app:ledger" } }, "for": "1s" }]);
     for (reader, run) in readers_with(faults).filter(|it| it.0["consumer"]["group"].is_string()) {
         let wait = run.timeline.waits.iter().find(|it| it.is_reader).expect("it has waited");

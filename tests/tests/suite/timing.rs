@@ -77,7 +77,7 @@ fn assert_cause_and_cure(more: &Value, cause: &str, cure: &str) -> Vec<String> {
 #[test]
 fn a_roll_that_does_not_wait() {
     let roll = fault("roll", "8s", json!({ "roll": { "node": "all:brokers", "every": "3s" } }), "1s");
-    let more = json!({ "faults": [roll], "require": [{ "wait": { "longest": "2s" } }] });
+    let more = json!({ "faults": [roll], "require": [{ "produce_latency": { "max": "2s" } }] });
     assert_cause_and_cure(&more, "(fault `roll`)", "the roll waits for the ISR");
 }
 
@@ -89,7 +89,7 @@ fn a_throttle_that_was_left_behind() {
         "topology": { "topics": [{ "name": "orders", "assignment": [[1, 2, 3]], "config": config }] },
         "workload": [shop(json!({ "rate": "20/s", "size": "10kB" })), { "admin": { "name": "op", "steps": [{ "at": "3s", "do": rate }] } }],
         "faults": [fault("disk", "10s", json!({ "lose_disk": { "node": "broker-3" } }), "1s")],
-        "phases": { "chaos": "50s", "settle": "30s" }, "require": [{ "wait": { "longest": "15s" } }]
+        "phases": { "chaos": "50s", "settle": "30s" }, "require": [{ "produce_latency": { "max": "15s" } }]
     });
     assert_cause_and_cure(
         &more,
@@ -105,7 +105,7 @@ fn a_move_that_fills_a_link() {
         "topology": { "network": { "bandwidth": "1MB/s" }, "topics": [{ "name": "big", "assignment": [[1, 2]] }, { "name": "orders", "assignment": [[1, 3]] }] },
         "workload": [shop(json!({})), shop(json!({ "name": "fill", "topic": "big", "rate": "50/s", "size": "10kB", "until": "14s" })),
             { "admin": { "name": "op", "steps": [step] } }],
-        "require": [{ "wait": { "client": "shop", "longest": "3s" } }]
+        "require": [{ "produce_latency": { "client": "shop", "max": "3s" } }]
     });
     assert_cause_and_cure(&more, "big-0 was being moved to broker-3", "throttle moves");
 }
@@ -125,8 +125,7 @@ fn a_quota_is_raised_and_not_escaped() {
 #[test]
 fn followers_that_wait_for_full_fetches() {
     let slow = json!({ "replica.fetch.min.bytes": 100_000, "replica.fetch.wait.max.ms": 2_000 });
-    let more =
-        json!({ "topology": { "broker_config": slow }, "require": [{ "wait": { "median": "100ms" } }] });
+    let more = json!({ "topology": { "broker_config": slow }, "require": [{ "produce_latency": { "p50": "100ms" } }] });
     assert_cause_and_cure(&more, "next fetch was not due", "replica.fetch.min.bytes=1");
 }
 
@@ -252,7 +251,10 @@ fn a_loop_of_late_polls_names_the_interval_and_offers_a_remedy() {
     reader["consumer"]["per_record"] = "500ms".into();
     reader["consumer"]["commits"] = "after".into();
     reader["consumer"]["config"] = json!({ "max.poll.interval.ms": 5000, "max.poll.records": 20 });
-    let said = failure("poll", &json!({ "workload": [shop(json!({})), reader], "require": ["no_repeats"] }));
+    let said = failure(
+        "poll",
+        &json!({ "workload": [shop(json!({})), reader], "require": ["no_duplicate_processing"] }),
+    );
     assert!(said.contains("one poll took longer than max.poll.interval.ms"), "{said}");
     assert!(said.contains("remedy it.scenario.json"), "{said}");
 }
@@ -261,7 +263,7 @@ fn a_loop_of_late_polls_names_the_interval_and_offers_a_remedy() {
 fn a_record_that_is_never_processed_breaks_a_limit_of_time() {
     let mut slow = billing(1);
     slow["consumer"]["per_record"] = "200s".into();
-    let more = json!({ "workload": [shop(json!({ "records": 5 })), slow], "require": [{ "lag": { "longest": "15s" } }] });
+    let more = json!({ "workload": [shop(json!({ "records": 5 })), slow], "require": [{ "lag": { "max": "15s" } }] });
     let run = run(&scenario(&more), 1);
     assert!(run.violations.iter().any(|it| it.check == "lag"), "{:?}", run.clients);
 }
@@ -352,7 +354,7 @@ fn folder(name: &str) -> PathBuf {
     let _ = fs::remove_dir_all(&dir);
     fs::create_dir_all(&dir).expect("the folder can be created");
     let nap = fault("nap", "5s", json!({ "pause": { "node": "broker-2" } }), "3s");
-    let more = json!({ "faults": [nap], "phases": { "chaos": "12s" }, "require": [{ "wait": { "longest": "2s" } }] });
+    let more = json!({ "faults": [nap], "phases": { "chaos": "12s" }, "require": [{ "produce_latency": { "max": "2s" } }] });
     fs::write(dir.join("it.scenario.json"), text(&more)).expect("the file can be written");
     dir
 }
@@ -405,7 +407,7 @@ fn a_run_is_drawn_in_three_formats_on_its_page_and_in_its_report() {
     assert!(read("a&b.md").contains("](a%26b.md.svg)") && read("a&b.md.svg") == svg);
     let csv = read("a.csv");
     let longest = |run: &str| {
-        let rows = csv.lines().filter(|it| it.starts_with(run) && it.contains("wait_longest_s"));
+        let rows = csv.lines().filter(|it| it.starts_with(run) && it.contains("produce_latency_max_s"));
         rows.filter_map(|it| it.rsplit(',').next()?.parse::<f64>().ok()).fold(0.0, f64::max).round()
     };
     assert_eq!((longest("A"), longest("B")), (3.0, 1.0));

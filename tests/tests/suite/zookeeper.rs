@@ -89,7 +89,7 @@ fn mistakes_are_named() {
             r#"{"ticktime":9}"#,
             "a server of ZooKeeper has no configuration key `ticktime`",
         ),
-        ("faults/0/do/cut/sides/1/0", "zookeeper-4", "there are zookeeper-1 to zookeeper-3"),
+        ("faults/0/do/network_partition/sides/1/0", "zookeeper-4", "there are zookeeper-1 to zookeeper-3"),
         ("workload/1/consumer/group", "a/b", "`a/b` cannot name a znode"),
         ("workload/1/consumer/instance", "till", "a group in ZooKeeper has no `instance`"),
     ] {

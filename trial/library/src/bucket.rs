@@ -6,13 +6,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 use trial_sim::{
     check::{self, Finding, Label, Violation},
     run::Run,
+    scenario::aliases::{older_name, standard_name},
     trace::names::RunNames,
 };
 
 /// A kind of failure: which check failed, and in which way.
 ///
 /// The same failure on another partition, node or client, in another epoch or at another offset is of the
-/// same kind. Written `acked_records_are_readable/3f7a`.
+/// same kind. Written `acked_records_are_readable/3f7a`. Users keep these names, so they have the older name of a check: `wait/9f8b`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Signature {
     check: &'static str,
@@ -45,13 +46,18 @@ impl Signature {
 
     /// The kind as the name of a file or directory: `acked_records_are_readable-3f7a`.
     pub fn file_name(self) -> String {
-        format!("{}-{:04x}", self.check, self.shape)
+        format!("{}-{:04x}", older_name(self.check), self.shape)
     }
+}
+
+/// The name of the check in a kind that is written `CHECK/HASH`. Any other text is returned unchanged.
+pub fn check_of(kind: &str) -> &str {
+    kind.split_once('/').map_or(kind, |(check, _)| standard_name(check))
 }
 
 impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{:04x}", self.check, self.shape)
+        write!(f, "{}/{:04x}", older_name(self.check), self.shape)
     }
 }
 
@@ -60,7 +66,7 @@ impl FromStr for Signature {
     fn from_str(text: &str) -> Result<Signature, String> {
         let wrong = || format!("`{text}` is no kind of failure: write CHECK/3f7a");
         let (check, shape) = text.split_once('/').ok_or_else(wrong)?;
-        let check = check::info(check);
+        let check = check::info(standard_name(check));
         let check = check.ok_or_else(|| format!("`{text}` names no check: see `trial list checks`"))?;
         let hex = shape.len() == 4 && shape.bytes().all(|byte| byte.is_ascii_hexdigit());
         let shape = u16::from_str_radix(shape, 16).ok().filter(|_| hex).ok_or_else(wrong)?;
@@ -268,7 +274,7 @@ mod tests {
         let mut seen = BTreeMap::new();
         let mut list = Vec::new();
         for finding in Finding::ALL {
-            let mut line = format!("{} {finding:?}", finding.check());
+            let mut line = format!("{} {finding:?}", older_name(finding.check()));
             for node in [NodeId::broker(1), NodeId::controller(1), NodeId::client(1)] {
                 let partition = TopicPartition::new(TopicId(7), 0);
                 let violation = Violation::new(*finding, "").by(node).in_partition(partition);

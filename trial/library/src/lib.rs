@@ -1,5 +1,4 @@
-//! Loads the scenarios of Trial, and tells and explains its runs. It runs in browsers, too. The crate `trial` exports most
-//! of this.
+//! Loads the scenarios of Trial, and tells and explains its runs. It runs in browsers, too.
 //!
 //! - `scenario` loads scenario files and reports their mistakes.
 //! - `report` sums a run up.

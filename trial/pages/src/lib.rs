@@ -1,4 +1,4 @@
-//! The pages of Trial. The crate `trial` exports all of this.
+//! The pages of Trial.
 //!
 //! - `picture` draws a cluster at any moment of a run.
 //! - `view` makes a page to look at a run.

@@ -1,6 +1,6 @@
 //! What a search must know of planted bugs: which clusters can show one.
 
-use trial_library::museum::{is_mutant, stories, story};
+use trial_library::museum::{is_mutant, stories};
 use trial_model::museum::{Bug, Museum};
 use trial_sim::{check, scenario::file::Coordination};
 
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn a_story_names_only_a_drill_that_exists() {
-        let drills = include_str!("../search/fuzz/drill.rs");
+        let drills = include_str!("search/fuzz/drill.rs");
         for drill in stories().into_iter().filter_map(|story| story.drill) {
             assert!([',', ']'].iter().any(|end| drills.contains(&format!("::{drill}{end}"))), "{drill}");
         }

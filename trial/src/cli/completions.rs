@@ -40,9 +40,7 @@ fn words(arg: &Arg) -> Option<Vec<&'static str>> {
     Some(match arg.get_id().as_str() {
         "plant" | "bug" | "bugs" | "listed" => Bug::ALL.iter().map(|bug| bug.slug()).collect(),
         "without_check" => checks.collect(),
-        "require" => {
-            REQUIREMENTS.iter().map(|it| trial_sim::scenario::aliases::standard_name(it.name)).collect()
-        }
+        "require" => REQUIREMENTS.iter().map(|it| it.name).collect(),
         "strategy" => StrategyKind::ALL.iter().map(|kind| kind.name()).collect(),
         "only" if takes_kind => EventKind::ALL.iter().map(|kind| kind.name()).collect(),
         _ => return None,

@@ -233,7 +233,7 @@ fn further_commands(it: &Explain, subject: &Subject, case: &Case) -> String {
 /// The parts and the causes of the longest wait, if the failure is one of time.
 fn where_the_time_went(scenario: &trial_sim::Scenario, seed: u64, case: &Case) -> String {
     let Violation { check, headline, .. } = &case.violation;
-    if !["wait", "lag"].contains(check) || interrupt::interrupted() {
+    if !["produce_latency", "lag"].contains(check) || interrupt::interrupted() {
         return String::new();
     }
     let all = waits::of_run(scenario, seed, || !interrupt::interrupted());

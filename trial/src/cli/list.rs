@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use serde_json::{Value, json};
+use trial_library::museum::{Story, story};
 use trial_model::{event::EventKind, museum::Bug, printable::printable};
 use trial_sim::{
     check::{CATALOGUE, CheckInfo, Kind},
@@ -13,12 +14,9 @@ use trial_sim::{
 use trial_sim::judge::excuse::{EXCUSES, Excuse};
 
 use super::{Common, Exit, Format, Output, input, named, names::nearest};
-use crate::{
-    museum::{Story, story},
-    scenario::{
-        self, settings,
-        values::{BugName, Selector, WorldKind},
-    },
+use crate::scenario::{
+    self, settings,
+    values::{BugName, Selector, WorldKind},
 };
 
 /// List the names that scenarios and options accept.
@@ -72,15 +70,7 @@ pub fn main(it: &List, common: &Common, output: &mut Output) -> Exit {
         }
         Format::Human => {
             // No option or scenario takes the code of a check.
-            let field =
-                |(key, text): &(&'static str, String)| match crate::scenario::aliases::standard_name(text) {
-                    // Scenarios have the standard name, and reports that of the check.
-                    standard if what == ListedKind::Requirements && standard != text.as_str() => {
-                        (*key, format!("{standard} ({text})"))
-                    }
-                    _ => (*key, text.clone()),
-                };
-            let shown = |row: &&Row| row.iter().filter(|it| it.0 != "code").map(field).collect();
+            let shown = |row: &&Row| row.iter().filter(|it| it.0 != "code").cloned().collect();
             output.say(&table(&chosen.iter().map(shown).collect::<Vec<Row>>()));
         }
         Format::Json => {
@@ -225,7 +215,8 @@ fn faults() -> Vec<Row> {
         let about = text(&fault["description"]);
         Some(vec![("name", name.clone()), ("fields", fields.join(" ")), ("about", about.replace('\n', " "))])
     };
-    schema["$defs"]["Action"]["oneOf"].as_array().into_iter().flatten().filter_map(row).collect()
+    let all = schema["$defs"]["Action"]["oneOf"].as_array().into_iter().flatten();
+    all.filter(|fault| fault["deprecated"] != true).filter_map(row).collect()
 }
 
 fn selectors() -> Vec<Row> {

@@ -299,7 +299,7 @@ fn read(it: &Replay, common: &Common, output: &mut Output) -> Result<Recording, 
             return Err(output.fail(Exit::Usage, &why));
         };
         let digest = origin.trace_hash.map(|hash| hash.trim_start_matches("blake3:").to_string());
-        let broken = origin.bucket.and_then(|bucket| bucket.split_once('/').map(|(check, _)| check.into()));
+        let broken = origin.bucket.map(|bucket| trial_library::bucket::check_of(&bucket).into());
         // A check that was renamed since then is unknown and could never fail, so it is ignored.
         let broken = broken.filter(|name: &String| check::info(name).is_some());
         let build = Build::of_entries(&origin.build);

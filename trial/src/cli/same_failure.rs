@@ -59,7 +59,7 @@ impl RecordedFailure {
             Some(it) => (it.main_violation(&scenario.expect)?.check.as_str(), &it.programs.failure),
             None => {
                 let origin = scenario.origin.as_ref()?;
-                (origin.bucket.as_ref()?.split_once('/')?.0, &origin.cause)
+                (trial_library::bucket::check_of(origin.bucket.as_ref()?), &origin.cause)
             }
         };
         // No run violates `run_timeout` or a check that was renamed, so a search for it would always say "fixed".

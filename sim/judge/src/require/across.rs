@@ -1,4 +1,4 @@
-//! The requirements that two clusters meet or break together: `no_loss`, `no_gaps` and `no_repeats`.
+//! The requirements that two clusters meet or break together: `no_loss`, `no_gaps` and `no_duplicate_processing`.
 
 use trial_model::config::MirrorConfig;
 

@@ -22,9 +22,9 @@ mod no_kafka_bugs;
 mod no_loss;
 mod no_refusals;
 mod no_rewinds;
-mod no_repeats;
+mod no_duplicate_processing;
 mod time_to_recover;
-mod wait;
+mod produce_latency;
 
 use std::time::Duration;
 
@@ -129,9 +129,9 @@ macro_rules! requirements {
 requirements! {
     no_loss NoLoss;
     no_kafka_bugs NoKafkaBugs;
-    no_repeats NoRepeats;
+    no_duplicate_processing NoRepeats;
     no_gaps NoGaps;
-    wait Wait;
+    produce_latency Wait;
     lag Lag;
     controller_gap ControllerGap;
     availability Availability;
@@ -170,7 +170,7 @@ pub(crate) fn limits_latency(requirement: &Requirement) -> bool {
 /// The latencies that a requirement limits.
 pub(crate) fn limited_latencies(requirement: &Requirement, run: Outcome<'_>) -> Vec<LimitedLatencies> {
     match requirement {
-        Requirement::Wait(limits) => wait::limited_latencies(limits, run),
+        Requirement::Wait(limits) => produce_latency::limited_latencies(limits, run),
         Requirement::Lag(limits) => lag::limited_latencies(limits, run),
         _ => Vec::new(),
     }

@@ -8,10 +8,12 @@ pub struct Waits {
     /// How many records waited.
     pub records: u64,
     /// Half of them waited at most so long.
+    #[serde(rename = "p50", alias = "median")]
     pub median: u64,
     /// 99 of a hundred waited at most so long.
     pub p99: u64,
     /// The longest wait.
+    #[serde(rename = "max", alias = "longest")]
     pub longest: u64,
 }
 

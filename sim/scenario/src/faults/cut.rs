@@ -1,4 +1,4 @@
-//! `cut`: cuts the network.
+//! `network_partition`: cuts the network.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -248,7 +248,7 @@ faults! {
     /// Stalls the threads of a program, one at a time, to find races between them.
     Preempt = 57 "preempt",
     /// A network partition between groups of nodes.
-    Cut = 8 "cut" | "network_partition",
+    Cut = 8 "network_partition" | "cut",
     /// Ends network faults early.
     Heal = 9 "heal",
     /// Loses messages of one kind.

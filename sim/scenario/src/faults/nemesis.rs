@@ -83,10 +83,10 @@ pub enum NemesisKind {
     /// Pauses a broker or controller.
     Pause,
     /// A network partition with two sides.
-    #[serde(alias = "network_partition")]
+    #[serde(rename = "network_partition", alias = "cut")]
     Cut,
     /// Loses everything that one server sends to another.
-    #[serde(alias = "one_way_partition")]
+    #[serde(rename = "one_way_partition", alias = "one_way_cut")]
     OneWayCut,
     /// Delays the messages between two servers.
     SlowLink,

@@ -12,8 +12,9 @@ use trial_model::museum::{Bug, Museum};
 use trial_search::search::{
     fuzz::{Area, Campaign, Corpus, Failure, Limits, RunFeedback, Shard, StrategyKind},
     shrink::{self, SEEDS, ShrinkOptions, shrink},
+    simulate,
 };
-use trial_sim::{Engine, Options, Scenario, nth_seed, simulate};
+use trial_sim::{Engine, Options, Scenario, nth_seed};
 
 use crate::museum;
 

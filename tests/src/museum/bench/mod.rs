@@ -363,7 +363,7 @@ fn row(mut hunts: Vec<Hunt>, bases: u64, budget: Duration) -> StrategyFigures {
         median_cpu_s: median.map(|hunt| seconds(hunt.cpu)),
         median_runs: median.map(|hunt| hunt.runs),
         cpu_s: found.iter().map(|hunt| seconds(hunt.cpu)).collect(),
-        check: first.map(|find| find.kind.split('/').next().unwrap_or_default().into()),
+        check: first.map(|find| trial_library::bucket::check_of(&find.kind).into()),
         bucket: first.map(|find| find.kind.clone()),
         seed: first.map(|find| Seed(find.seed)),
         foreign: hunts.iter().map(|hunt| hunt.foreign).sum(),

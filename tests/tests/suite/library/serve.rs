@@ -21,7 +21,7 @@ async fn my_client_survives_a_dead_broker() -> Result<(), Box<dyn std::error::Er
 #[tokio::test(flavor = "multi_thread")]
 async fn requests_can_be_made_to_fail() -> Result<(), Box<dyn std::error::Error>> {
     let data = tempfile::tempdir()?;
-    let mut cluster = Cluster::start(Layout::of(1, 1), data.path(), Watch::default())?;
+    let cluster = Cluster::start(Layout::of(1, 1), data.path(), Watch::default())?;
     cluster.ready().await?;
     use trial_model::protocol::{ApiKey, ErrorCode};
     use trial_serve::RequestFault;

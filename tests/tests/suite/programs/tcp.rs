@@ -26,7 +26,7 @@ fn run(name: &str, server: &str, client: &str, faults: &[Value]) -> String {
 }
 
 fn partition() -> Value {
-    fault("4s", json!({ "cut": { "sides": [["app"], ["server"]] } }), "20s")
+    fault("4s", json!({ "network_partition": { "sides": [["app"], ["server"]] } }), "20s")
 }
 
 fn pause() -> Value {

@@ -44,7 +44,8 @@ impl Case {
         let mut talkers = rows.iter().filter(|it| it.peer.is_some()).filter_map(|it| it.node);
         // A long wait is that of one client or group, which need not be a program.
         let check = self.violation.check;
-        let is_of_all = self.is_of_program() || is_requirement(check) && !["wait", "lag"].contains(&check);
+        let is_of_all =
+            self.is_of_program() || is_requirement(check) && !["produce_latency", "lag"].contains(&check);
         let is_named =
             |node| self.violation.headline.split([' ', ':']).any(|it| it == self.names.node_name(node));
         talkers.find(|it| is_of_all || self.focus.nodes.contains(*it) || is_named(*it))?;

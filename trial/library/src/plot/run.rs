@@ -46,7 +46,7 @@ pub struct PlottedRun<'a> {
 
 /// Whether the question of a run is one of time: a limit for waits or lag is broken, or is all that is asked.
 pub fn is_about_time(run: PlottedRun<'_>) -> bool {
-    let is_of_time = |name: &str| ["wait", "lag"].contains(&name);
+    let is_of_time = |name: &str| ["produce_latency", "lag"].contains(&name);
     match run.summary.violations.iter().chain(&run.summary.against).next() {
         Some(first) => is_of_time(&first.check),
         None => run.scenario.require.iter().any(|it| is_of_time(it.info().name)),

@@ -24,12 +24,15 @@ pub fn csv(runs: &[PlottedRun<'_>]) -> String {
             let from = nth as u64 * timeline.step;
             let during = (from, timeline.ended.min(from + timeline.step));
             for it in &timeline.clients {
-                let (done, wait) =
-                    if it.is_reader { ("processed", "delay") } else { ("acknowledged", "wait") };
+                let (done, wait) = if it.is_reader {
+                    ("processed", "end_to_end_latency")
+                } else {
+                    ("acknowledged", "produce_latency")
+                };
                 row(during, done, &it.name, it.done[nth].to_string());
                 let waits = it.waits[nth]
                     .iter()
-                    .flat_map(|it| [("median", it.median), ("p99", it.p99), ("longest", it.longest)]);
+                    .flat_map(|it| [("p50", it.median), ("p99", it.p99), ("max", it.longest)]);
                 waits.for_each(|(figure, nanos)| {
                     row(during, &format!("{wait}_{figure}_s"), &it.name, seconds(nanos, 6))
                 });

@@ -194,7 +194,7 @@ fn remarks(summary: &Summary) -> String {
         let others =
             summary.against.iter().filter(|it| !["no_loss", "lag", "no_excuse"].contains(&it.check.as_str()));
         // So have the latencies, and the failure of a program is not about them.
-        let others = others.filter(|it| it.check != "wait" || summary.programs.failure.is_none());
+        let others = others.filter(|it| it.check != "produce_latency" || summary.programs.failure.is_none());
         out.push_str(&lost(summary));
         // The report of a failure has them above.
         let is_told = |it: &Broken| summary.verdict == Verdict::Fail && is_client_requirement(&it.check);
@@ -339,16 +339,18 @@ fn objections(summary: &Summary, objection: &str, next: &NextSteps) -> String {
 /// The argument of `--require` that makes a run fail in which this stands against a pass. `clients` is what they got.
 pub fn demand<'a>(name: &'a str, clients: &ClientTotals) -> &'a str {
     match name {
-        "wait" if clients.producers.iter().any(is_refused) => r#"'{"produce_latency": {"p99": "1s"}}'"#,
-        "wait" if clients.producers.iter().any(|it| it.unanswered > 0) => {
+        "produce_latency" if clients.producers.iter().any(is_refused) => {
+            r#"'{"produce_latency": {"p99": "1s"}}'"#
+        }
+        "produce_latency" if clients.producers.iter().any(|it| it.unanswered > 0) => {
             r#"'{"produce_latency": {"max": "1s"}}'"#
         }
-        "wait" => r#"'{"produce_latency": {"p50": "1s"}}'"#,
+        "produce_latency" => r#"'{"produce_latency": {"p50": "1s"}}'"#,
         "lag" if clients.groups.iter().any(|it| it.lag > 0) => r#"'{"lag": {"max_records": 0}}'"#,
         "lag" => r#"'{"lag": {"p50": "1s"}}'"#,
         "no_excuse" => r#"'{"no_excuse": "all"}'"#,
         "controller_gap" => r#"'{"controller_gap": {"max": "30s"}}'"#,
-        name => crate::scenario::aliases::standard_name(name),
+        name => name,
     }
 }
 

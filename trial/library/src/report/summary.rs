@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use serde::{Deserialize, Serialize};
+use trial_sim::scenario::aliases::check_names;
 use trial_sim::{
     check::{Label, NotJudged, RuleOutcome, Violation},
     judge::{
@@ -58,6 +59,7 @@ impl Verdict {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Broken {
     /// The name of the check that found it.
+    #[serde(deserialize_with = "check_names")]
     pub check: String,
     /// Simulated time of the violation, in nanoseconds.
     pub at: u64,
@@ -144,9 +146,10 @@ pub struct Summary {
     /// The number of events of each kind.
     pub events: BTreeMap<String, u64>,
     /// The names of the checks that were active.
+    #[serde(deserialize_with = "check_names")]
     pub checks: Vec<String>,
     /// The outcome of each check and requirement. Only those that have held count as passed.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", deserialize_with = "check_names")]
     pub outcomes: BTreeMap<String, RuleOutcome>,
     /// The violations, in the order in which they were found.
     pub violations: Vec<Broken>,
@@ -157,7 +160,7 @@ pub struct Summary {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub excused: Vec<ExcusedCheck>,
     /// The checks that have found only what follows from a reported loss. They count as not judged.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "check_names")]
     pub after_loss: Vec<String>,
     /// The wrong decision. `None` until [`explain`](Self::explain) has searched for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -247,7 +250,7 @@ pub struct Summary {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hangs: Vec<trial_sim::guests::hang::Hang>,
     /// The checks and requirements that are not judged. `outcomes` has the reasons.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "check_names")]
     pub not_judged: Vec<String>,
     /// The known differences from Apache Kafka that the run has touched: a sentence for each name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -12,10 +12,10 @@ use super::{Summary, failure::paragraph, summary::Broken, words::brief};
 /// A wait of this length is explained although it breaks no limit, in nanoseconds.
 pub const LONG: u64 = 5_000_000_000;
 
-/// The longest wait behind a broken requirement `wait` or `lag`. `headline` names the client.
+/// The longest wait behind a broken requirement `produce_latency` or `lag`. `headline` names the client.
 pub fn behind<'a>(waits: &'a [LongWait], check: &str, headline: &str) -> Option<&'a LongWait> {
     let is_reader = match check {
-        "wait" | "clients_make_progress" => false,
+        "produce_latency" | "clients_make_progress" => false,
         "lag" | "consumers_reach_the_end" => true,
         _ => return None,
     };
@@ -23,15 +23,16 @@ pub fn behind<'a>(waits: &'a [LongWait], check: &str, headline: &str) -> Option<
     let is_named =
         |it: &LongWait| [' ', ':', ','].iter().any(|end| headline.contains(&format!(" {}{end}", it.client)));
     // A broken limit is of one client. Another one's wait does not explain it.
-    let counts =
-        |it: &&LongWait| it.is_reader == is_reader && (is_named(it) || !["wait", "lag"].contains(&check));
+    let counts = |it: &&LongWait| {
+        it.is_reader == is_reader && (is_named(it) || !["produce_latency", "lag"].contains(&check))
+    };
     waits.iter().filter(counts).max_by_key(|it| (is_named(it), it.took))
 }
 
 /// The wait that a failure report explains in place of a wrong decision.
 pub(super) fn reported<'a>(summary: &'a Summary, broken: &Broken) -> Option<&'a LongWait> {
     behind(&summary.waits, &broken.check, &broken.headline)
-        .filter(|_| ["wait", "lag"].contains(&broken.check.as_str()))
+        .filter(|_| ["produce_latency", "lag"].contains(&broken.check.as_str()))
 }
 
 /// The waits that a run tells below its verdict: those behind broken limits, and the longest ones of producers and of

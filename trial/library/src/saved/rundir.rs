@@ -154,7 +154,7 @@ fn repeatable(scenario: &Scenario, summary: &Summary, command: &str) -> Scenario
     // The kind of failure stays known if the repro of a bucket has failed again.
     let bucket = scenario.origin.as_ref().and_then(|origin| origin.bucket.clone());
     let cause = scenario.origin.as_ref().and_then(|origin| origin.cause.clone());
-    let fails_so = |kind: &String| summary.broken().iter().any(|check| kind.split('/').next() == Some(check));
+    let fails_so = |kind: &String| summary.broken().contains(&crate::bucket::check_of(kind));
     let bucket = bucket.filter(fails_so);
     exact.origin = Some(Origin {
         cause: cause.filter(|_| bucket.is_some()),

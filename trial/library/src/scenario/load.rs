@@ -13,7 +13,7 @@ use trial_model::config::{
 
 use super::json;
 use super::{
-    aliases::{other_name, stored_name},
+    aliases::{other_name, standard_name},
     diagnostic::{OF_OPTION, Problem},
     file::{Scenario, VERSION},
     meaning, ranges,
@@ -292,7 +292,7 @@ fn lists_for_objects(given: &Value, written: &Value, at: JsonLocation<'_>, probl
         }
         (Value::Object(given), Value::Object(written)) => {
             let both = given.iter().filter_map(|(key, value)| {
-                Some((key, value, written.get(key).or_else(|| written.get(stored_name(key)))?))
+                Some((key, value, written.get(key).or_else(|| written.get(standard_name(key)))?))
             });
             both.for_each(|(key, given, written)| lists_for_objects(given, written, at.key(key), problems));
         }

@@ -5,7 +5,7 @@ use trial_model::config::{
     BrokerConfig, ConfigKey, ConsumerConfig, ControllerConfig, MirrorConfig, ProducerConfig, TopicConfig,
 };
 
-use super::{Scenario, aliases::standard_name};
+use super::{Scenario, aliases::older_name};
 
 /// The keys of each configuration, by the name of its type in the schema.
 const SETTINGS: [(&str, &[ConfigKey]); 6] = [
@@ -35,7 +35,7 @@ pub fn schema() -> String {
     let mut schema = of_types();
     make_strict(&mut schema);
     let types = &mut schema["$defs"];
-    add_standard_names(types);
+    add_older_names(types);
     for (name, keys) in SETTINGS {
         types[name] = settings(keys, &json!({ "$ref": "#/$defs/Setting" }));
     }
@@ -56,15 +56,18 @@ pub fn schema() -> String {
     format!("{schema:#}\n")
 }
 
-/// Adds the standard names of keys. Serde has them as aliases, which schemars leaves out.
-fn add_standard_names(types: &mut Value) {
-    let older = |stored: &str| json!(format!("An older name of `{}`.", standard_name(stored)));
+/// Adds the older names of keys, so that stored files stay valid. Serde has them as aliases, which schemars leaves out.
+fn add_older_names(types: &mut Value) {
+    let as_older = |mut schema: Value, standard: &str| {
+        schema["description"] = json!(format!("An older name of `{standard}`."));
+        schema["deprecated"] = json!(true);
+        schema
+    };
     for name in ["WaitLimits", "LagLimits", "GapLimit"] {
         let fields = &mut types[name]["properties"];
-        for stored in ["median", "longest", "at_most"] {
-            if let Some(field) = fields.get(stored).cloned() {
-                fields[standard_name(stored)] = field;
-                fields[stored]["description"] = older(stored);
+        for standard in ["p50", "max", "max_records"] {
+            if let Some(field) = fields.get(standard).cloned() {
+                fields[older_name(standard)] = as_older(field, standard);
             }
         }
     }
@@ -73,22 +76,24 @@ fn add_standard_names(types: &mut Value) {
     gap.remove("required");
     gap.insert("minProperties".into(), json!(1));
     gap.insert("maxProperties".into(), json!(1));
-    for (name, stored) in [("Action", "cut"), ("Requirement", "wait"), ("Requirement", "no_repeats")] {
+    let requirements = ["produce_latency", "no_duplicate_processing"];
+    for (name, standard) in
+        requirements.map(|it| ("Requirement", it)).into_iter().chain([("Action", "network_partition")])
+    {
         let variants = types[name]["oneOf"].as_array_mut().expect("the type is an enum");
-        let variant = variants.iter_mut().find(|it| it["const"] == stored || it["required"][0] == stored);
-        let variant = variant.expect("the enum has this variant");
-        let (mut old, standard) = (variant.clone(), standard_name(stored));
-        if old["const"] == stored {
-            variant["const"] = json!(standard);
+        let variant = variants.iter().find(|it| it["const"] == standard || it["required"][0] == standard);
+        let (mut variant, older) =
+            (variant.expect("the enum has this variant").clone(), older_name(standard));
+        if variant["const"] == standard {
+            variant["const"] = json!(older);
         } else {
-            variant["properties"] = json!({ standard: old["properties"][stored] });
-            variant["required"] = json!([standard]);
+            variant["properties"] = json!({ older: variant["properties"][standard] });
+            variant["required"] = json!([older]);
         }
-        old["description"] = older(stored);
-        variants.push(old);
+        variants.push(as_older(variant, standard));
     }
     let checks = types["CheckName"]["enum"].as_array_mut().expect("the type is a list of names");
-    checks.extend(["wait", "no_repeats"].map(|stored| json!(standard_name(stored))));
+    checks.extend(requirements.map(|standard| json!(older_name(standard))));
 }
 
 /// The schema as the types have it: a configuration may have any keys there.

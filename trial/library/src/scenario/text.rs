@@ -9,7 +9,7 @@ use jsonc_parser::{CollectOptions, ParseOptions, ast, common::Ranged};
 use serde_json::{Map, Value};
 
 use super::{
-    aliases::{standard_name, stored_name},
+    aliases::{older_name, standard_name},
     diagnostic::Problem,
 };
 
@@ -144,7 +144,7 @@ pub fn to_json(value: &ast::Value<'_>, problems: &mut Vec<Problem>) -> Value {
                 let key = property.name.as_str();
                 let here = bytes(&property.name);
                 // Serde reports a field that has both of its names, but keeps only one of two such weights.
-                let name = if key.ends_with("_partition") { stored_name(key) } else { key };
+                let name = if key.ends_with("_partition") { older_name(key) } else { key };
                 if let Some(before) = seen.insert(name, here.clone()) {
                     let problem = Problem::new(format!("`{key}` is given twice"), here, "second time here");
                     let problem = problem.with_context(before, "first time here");
@@ -186,12 +186,13 @@ impl<'a> JsonLocation<'a> {
         JsonLocation { changed, ..self }
     }
 
-    /// The value of `key`, which the file may have under its standard name.
+    /// The value of `key`, which the file may have under its other name.
     pub fn key(mut self, key: &str) -> JsonLocation<'a> {
-        self.changed = self.changed.map(|it| it.get(key).unwrap_or(&it[standard_name(key)]));
+        let other = if older_name(key) == key { standard_name(key) } else { older_name(key) };
+        self.changed = self.changed.map(|it| it.get(key).unwrap_or(&it[other]));
         let Some(ast::Value::Object(object)) = self.value else { return self.missing() };
         let position = |name: &str| object.properties.iter().position(|it| it.name.as_str() == name);
-        match position(key).or_else(|| position(standard_name(key))).map(|nth| &object.properties[nth]) {
+        match position(key).or_else(|| position(other)).map(|nth| &object.properties[nth]) {
             Some(it) => {
                 JsonLocation { value: Some(&it.value), nearest: &it.value, name: Some(&it.name), ..self }
             }

@@ -48,7 +48,7 @@ fn a_record_keeps_its_number_from_the_producer_to_the_reader() {
 
 #[test]
 fn the_film_marks_as_many_lost_records_as_the_audit_misses() {
-    let cut = r#"faults=[{"id":"c","when":{"at":"4s"},"do":{"cut":{"sides":[["broker-1"],["broker-2","broker-3","controller-1"]]}},"for":"4s"}]"#;
+    let cut = r#"faults=[{"id":"c","when":{"at":"4s"},"do":{"network_partition":{"sides":[["broker-1"],["broker-2","broker-3","controller-1"]]}},"for":"4s"}]"#;
     let disk =
         r#"faults=[{"id":"d","when":{"at":"4s"},"do":{"lose_disk":{"node":"leader:orders-1"}},"for":"1s"}]"#;
     let hasty = "workload.0.producer.acks=1";

@@ -107,7 +107,7 @@ pub const START_VARIANTS: [(&str, &str, &[&str]); 3] = [
         "The leader lives, and shop can reach it. But the other brokers and the controller cannot.",
         &[
             "workload.0.producer.acks=\"1\"",
-            r#"faults=[{"id":"cut","when":{"at":"4300ms"},"do":{"cut":{"sides":[["broker-1"],["broker-2","broker-3","controller-1"]]}},"for":"4s"}]"#,
+            r#"faults=[{"id":"cut","when":{"at":"4300ms"},"do":{"network_partition":{"sides":[["broker-1"],["broker-2","broker-3","controller-1"]]}},"for":"4s"}]"#,
         ],
     ),
     (

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::scenario::{
-    aliases::{other_name, stored_name},
+    aliases::{other_name, standard_name},
     diagnostic::Problem,
     plain,
 };
@@ -82,21 +82,21 @@ fn changed(text: &str, edit: &Edit) -> Result<String, String> {
     Ok(root.to_string())
 }
 
-/// The content of a file for the forms, which know only the stored names of keys. `None` if it is not JSON.
+/// The content of a file for the forms, which know only the standard names of keys. `None` if it is not JSON.
 pub fn content(text: &str) -> Option<Value> {
-    plain(text).ok().map(|value| with_stored_names(value, &[]))
+    plain(text).ok().map(|value| with_standard_names(value, &[]))
 }
 
-fn with_stored_names(value: Value, parent: &[String]) -> Value {
-    let stored =
-        |name: &str| if other_name(parent, name).is_some() { stored_name(name) } else { name }.to_owned();
+fn with_standard_names(value: Value, parent: &[String]) -> Value {
+    let standard =
+        |name: &str| if other_name(parent, name).is_some() { standard_name(name) } else { name }.to_owned();
     match value {
-        Value::String(name) => Value::String(stored(&name)),
+        Value::String(name) => Value::String(standard(&name)),
         Value::Array(list) => {
-            Value::Array(list.into_iter().map(|it| with_stored_names(it, parent)).collect())
+            Value::Array(list.into_iter().map(|it| with_standard_names(it, parent)).collect())
         }
         Value::Object(map) => Value::Object(
-            map.into_iter().map(|(key, it)| (stored(&key), with_stored_names(it, &[key]))).collect(),
+            map.into_iter().map(|(key, it)| (standard(&key), with_standard_names(it, &[key]))).collect(),
         ),
         other => other,
     }
@@ -275,13 +275,12 @@ mod tests {
     }
 
     #[test]
-    fn the_forms_reach_keys_with_standard_names() {
-        let text = r#"{ "require": [{ "produce_latency": { "max": "1s" } }], "every": { "max": "2s" } }"#;
-        let stored =
-            serde_json::json!({ "require": [{ "wait": { "longest": "1s" } }], "every": { "max": "2s" } });
-        assert_eq!(content(text), Some(stored));
-        let path = ["require", "0", "wait", "longest"].map(String::from);
-        assert_eq!(path_in(text, &path), ["require", "0", "produce_latency", "max"]);
+    fn the_forms_reach_keys_with_older_names() {
+        let text = r#"{ "require": [{ "wait": { "longest": "1s" } }], "nemesis": { "longest": "2s" } }"#;
+        let standard = serde_json::json!({ "require": [{ "produce_latency": { "max": "1s" } }], "nemesis": { "longest": "2s" } });
+        assert_eq!(content(text), Some(standard));
+        let path = ["require", "0", "produce_latency", "max"].map(String::from);
+        assert_eq!(path_in(text, &path), ["require", "0", "wait", "longest"]);
     }
 
     #[test]

@@ -79,8 +79,9 @@ fn ran(plan: &Plan, seen: &CampaignTotals) -> Vec<ScenarioRuns> {
             let checks = checks.into_iter().map(str::to_string).collect();
             let mut ran = seen.ran(&scenario.name, file, checks);
             // The outages of `explore` are long on purpose.
-            ran.against
-                .retain(|it| !scenario.explores() || !["lag", "wait"].contains(&it.requirement.as_str()));
+            ran.against.retain(|it| {
+                !scenario.explores() || !["lag", "produce_latency"].contains(&it.requirement.as_str())
+            });
             given.push(ran);
         }
     }

@@ -119,7 +119,10 @@ impl Facts {
             self.detailed(name, "happens", Severity::Failure, &it.story());
         }
         // Losses and excuses have findings of their own, and latencies have figures.
-        for it in run.against.iter().filter(|it| !["no_loss", "no_excuse", "wait", "lag"].contains(&it.check))
+        for it in run
+            .against
+            .iter()
+            .filter(|it| !["no_loss", "no_excuse", "produce_latency", "lag"].contains(&it.check))
         {
             self.detailed(format!("the requirement {}", it.check), "is broken", usual, &it.headline);
         }

@@ -212,7 +212,7 @@ impl Examiner<'_> {
         for (by, after) in SHIFTS.into_iter().zip(run(&shifted)?) {
             if after.violates(self.name) {
                 // A latency may just miss its limit. A race for records that is merely lost less often is not cured.
-                let is_gradual = matches!(self.name, "wait" | "lag")
+                let is_gradual = matches!(self.name, "produce_latency" | "lag")
                     || it.proposals.iter().all(Proposal::restores_default);
                 let is_luck = !(is_gradual && self.helps(before, &after));
                 return Some((Margin { fails_later: Some(by), ..margin }, is_luck));

@@ -125,22 +125,11 @@ enum Figure {
 }
 
 impl Gauge {
-    /// The heading of its column. JSON output has its `name`.
-    pub fn heading(&self) -> &'static str {
-        match self.name {
-            "median" => "p50",
-            "99 %" => "p99",
-            "longest" => "max",
-            "refused" => "failed",
-            name => name,
-        }
-    }
-
     /// The gauge for a requirement that `broken` breaks. `None` if it is about no figure.
     pub fn of(requirement: &Requirement, broken: &ClientTotals) -> Option<Gauge> {
         let gauge = |name, client: &Option<String>, figure| Gauge { name, client: client.clone(), figure };
         let first_broken = |limits: [Option<Span>; 3], client, figure: fn(usize) -> Figure| {
-            let all = ["median", "99 %", "longest"]
+            let all = ["p50", "p99", "max"]
                 .into_iter()
                 .enumerate()
                 .map(|(nth, name)| gauge(name, client, figure(nth)));
@@ -150,7 +139,7 @@ impl Gauge {
         };
         match requirement {
             Requirement::Wait(it) => first_broken([it.median, it.p99, it.longest], &it.client, Figure::Wait)
-                .or(Some(gauge("refused", &it.client, Figure::OfProducers(|it| it.refused)))),
+                .or(Some(gauge("failed", &it.client, Figure::OfProducers(|it| it.refused)))),
             Requirement::Lag(it) => {
                 let left = gauge("left", &it.group, Figure::OfGroups(|it| it.lag));
                 let is_left = it.at_most.is_some_and(|most| left.read(broken) > most);

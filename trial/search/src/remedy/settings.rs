@@ -42,9 +42,9 @@ pub struct Remedy {
 }
 
 const LOSS: &str = "no_loss";
-const REPEATS: &str = "no_repeats";
+const REPEATS: &str = "no_duplicate_processing";
 const GAPS: &str = "no_gaps";
-const WAIT: &str = "wait";
+const WAIT: &str = "produce_latency";
 const LAG: &str = "lag";
 const CONTROLLER: &str = "controller_gap";
 const STEPS: &str = "no_failed_steps";

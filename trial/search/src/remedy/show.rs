@@ -110,7 +110,7 @@ fn table(found: &Found) -> String {
         let figure = if gauge.is_some() { format!("{figure:>7}  ") } else { String::new() };
         format!("  {name:<width$}  {holds:<8}  {figure}{cost}").trim_end().to_string() + "\n"
     };
-    let mut out = row("setting", "holds in", gauge.map_or("", |it| it.heading()), "costs");
+    let mut out = row("setting", "holds in", gauge.map_or("", |it| it.name), "costs");
     out += &row("as it is", &format!("{} of {}", found.runs - found.broken, found.runs), &figure(before), "");
     let first_flawed = tried.iter().position(|it| !it.is_remedy());
     let first_risk = tried.iter().position(|it| it.weakens_durability());

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use trial_sim::judge::failure::without_origin;
+use trial_sim::scenario::aliases::check_names;
 
 use super::fuzz::FinishedRun;
 use crate::explain::is_program_failure;
@@ -27,6 +28,7 @@ struct KindSeen {
     /// What the checks have reported about it, as `CHECK/HASH`, and in how many runs.
     noticed: BTreeMap<String, u64>,
     /// How many of its runs fail each other check afterwards.
+    #[serde(deserialize_with = "check_names")]
     with: BTreeMap<String, u64>,
 }
 
@@ -78,7 +80,7 @@ impl KindsSeen {
     pub fn probably_with(&self, kind: &str) -> Option<&str> {
         let seen = self.kinds.get(kind)?;
         let comes_with = |other: &KindSeen, noticed: &str| {
-            let with = seen.with.get(noticed.split('/').next().unwrap_or(noticed)).copied().unwrap_or(0);
+            let with = seen.with.get(trial_library::bucket::check_of(noticed)).copied().unwrap_or(0);
             // What many runs show comes with every other kind by chance.
             with > seen.first / 2 && other.first < self.runs / 3
         };

@@ -1,6 +1,7 @@
 //! What a sweep keeps of a run, and the sums of several runs.
 
 use serde::{Deserialize, Serialize};
+use trial_sim::scenario::aliases::check_names;
 use trial_sim::{Run, Scenario, judge::totals::Waits};
 
 use crate::{
@@ -23,6 +24,7 @@ pub struct SweptRun {
     /// Its verdict.
     pub verdict: Verdict,
     /// The check that fails or stands against a pass, and its headline.
+    #[serde(deserialize_with = "check_names")]
     pub broken: Option<(String, String)>,
     /// The waits for acknowledgements: each figure of the producer for which it is highest.
     pub waits: Option<Waits>,

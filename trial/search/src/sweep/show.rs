@@ -148,9 +148,9 @@ fn likelihood(sweep: &Sweep, nth: usize) -> Option<String> {
 
 /// A row for each run.
 pub fn csv(sweep: &Sweep) -> String {
-    let figures = ["wait", "delay"]
+    let figures = ["produce_latency", "end_to_end_latency"]
         .into_iter()
-        .flat_map(|it| ["median", "p99", "longest"].map(|figure| format!("{it}_{figure}_s")));
+        .flat_map(|it| ["p50", "p99", "max"].map(|figure| format!("{it}_{figure}_s")));
     let ranges = &sweep.plan.points[0].ranges;
     let head =
         sweep.plan.varied.iter().map(|it| cell(&it.0)).chain(["seed", "verdict", "check"].map(String::from));

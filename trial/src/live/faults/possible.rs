@@ -184,9 +184,9 @@ mod tests {
                { "id": "then", "when": { "step": "rot" }, "do": { "pause": { "node": "broker-2" } }, "for": "1s" },
                { "id": "later", "when": { "step": "then" }, "do": { "pause": { "node": "broker-2" } }, "for": "1s" },
                { "id": "jump", "when": { "at": "3s" }, "do": { "clock_jump": { "node": "broker-1", "by": "5s" } } },
-               { "id": "told", "when": { "event": { "kind": "produce.ack", "nth": 3 } }, "do": { "cut": { "sides": [["broker-1"], ["rest"]] } } },
-               { "id": "off", "when": { "at": "4s" }, "do": { "cut": { "sides": [["p1"], ["rest"]] } } },
-               { "id": "away", "when": { "at": "4s" }, "do": { "cut": { "sides": [["broker-1"], ["all:clients"]] } } }"#,
+               { "id": "told", "when": { "event": { "kind": "produce.ack", "nth": 3 } }, "do": { "network_partition": { "sides": [["broker-1"], ["rest"]] } } },
+               { "id": "off", "when": { "at": "4s" }, "do": { "network_partition": { "sides": [["p1"], ["rest"]] } } },
+               { "id": "away", "when": { "at": "4s" }, "do": { "network_partition": { "sides": [["broker-1"], ["all:clients"]] } } }"#,
         );
         let possible = of(&scenario, false);
         let done: Vec<&str> = possible.faults.iter().map(|fault| fault.id.as_str()).collect();

@@ -4,7 +4,6 @@ use trial_sim::judge::client::is_client_requirement;
 
 use super::{Checker, Problem};
 use crate::scenario::{
-    aliases::standard_name,
     file::{Acks, Actor, LagLimits, Requirement, Scenario, WaitLimits},
     text::JsonLocation,
 };
@@ -27,7 +26,7 @@ pub fn check(it: &mut Checker<'_>) {
         let at = it.root.key("require").nth(nth);
         check_one(it, requirement, at);
         if required[..nth].contains(requirement) {
-            let title = format!("`{}` is required twice", standard_name(requirement.info().name));
+            let title = format!("`{}` is required twice", requirement.info().name);
             it.report_at(at, title, "second time");
         }
     }
@@ -36,26 +35,21 @@ pub fn check(it: &mut Checker<'_>) {
 /// Reports the mistakes of one requirement.
 pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: JsonLocation<'_>) {
     if it.scenario.phases.settle.0.is_zero() {
-        let title = format!(
-            "`{}` can never be judged: the settle phase has no length",
-            standard_name(requirement.info().name)
-        );
+        let title =
+            format!("`{}` can never be judged: the settle phase has no length", requirement.info().name);
         it.report_at(at, title, "is judged at the end, when everything is read again");
     }
     let is_of_programs = matches!(requirement, Requirement::NoRefusals | Requirement::NoRewinds)
         || is_client_requirement(requirement.info().name);
     match requirement {
-        Requirement::Wait(limits) => wait(it, limits, at.key("wait")),
+        Requirement::Wait(limits) => wait(it, limits, at.key("produce_latency")),
         Requirement::Lag(limits) => lag(it, limits, at.key("lag")),
         Requirement::Availability(limit) => http(it, "availability", limit.client.as_deref(), at),
         Requirement::TimeToRecover(limit) => http(it, "time_to_recover", limit.client.as_deref(), at),
         Requirement::NoRepeats | Requirement::NoGaps
             if readers(it).next().is_none() && it.scenario.programs().next().is_none() =>
         {
-            let title = format!(
-                "`{}` always holds: nothing reads in this scenario",
-                standard_name(requirement.info().name)
-            );
+            let title = format!("`{}` always holds: nothing reads in this scenario", requirement.info().name);
             it.report_at(at, title, "needs a consumer");
         }
         Requirement::NoFailedSteps if !actors(it.scenario).any(|actor| matches!(actor, Actor::Admin(_))) => {
@@ -76,10 +70,7 @@ pub(super) fn check_one(it: &mut Checker<'_>, requirement: &Requirement, at: Jso
             );
         }
         _ if is_of_programs && !it.scenario.starts_commands() => {
-            let title = format!(
-                "`{}` always holds: this scenario has no program",
-                standard_name(requirement.info().name)
-            );
+            let title = format!("`{}` always holds: this scenario has no program", requirement.info().name);
             it.report_at(at, title, "needs a `program`");
         }
         _ => {}

@@ -52,7 +52,7 @@ class ChangePanel {
     this.said.textContent = !forms ? (this.note ?? 'The forms are loading …') : isUsable ? '' : unusable;
     [this.said.hidden, fields.inert] = [!this.said.textContent, !isUsable];
     if (!forms || !isUsable || current.text === this.drawn) return;
-    const content = (forms.content = forms.withStoredNames(current.content));
+    const content = (forms.content = forms.withStandardNames(current.content));
     const { schema } = forms.catalogue;
     const isTyping = typing !== '' && typing === /** @type {HTMLElement | null} */ (document.activeElement)?.dataset.path;
     if (redraw(fields, [this.faults(content, schema), ...this.sections(content, schema)], isTyping)) this.drawn = current.text;
@@ -117,7 +117,7 @@ class ChangePanel {
 
   /** A part to begin with. @param {string} key @param {Schema} schema */
   begin(key, schema) {
-    if (key === 'nemesis') return { between: ['2s', '8s'], every: '2s', weights: { crash: 2, pause: 1, cut: 1 } };
+    if (key === 'nemesis') return { between: ['2s', '8s'], every: '2s', weights: { crash: 2, pause: 1, network_partition: 1 } };
     return /** @type {Forms} */ (this.forms).example(schema.properties[key]);
   }
 }

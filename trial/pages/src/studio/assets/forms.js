@@ -43,22 +43,22 @@ class Forms {
   constructor(catalogue, versions) {
     this.catalogue = catalogue;
     this.versions = versions;
-    /** The scenario with the stored names of its keys. The forms offer its names. @type {any} */
+    /** The scenario with the standard names of its keys. The forms offer its names. @type {any} */
     this.content = {};
   }
 
-  /** The other name of a key, as in sim/scenario/src/aliases.rs. @param {string | undefined} parent its stored name @param {string} key */
+  /** The other name of a key, as in sim/scenario/src/aliases.rs. @param {string | undefined} parent its standard name @param {string} key */
   aliasOf(parent, key) {
-    return this.catalogue.aliases.find(([standard, stored, parents]) => [standard, stored].includes(key) && parents.includes(parent ?? ''));
+    return this.catalogue.aliases.find(([standard, older, parents]) => [standard, older].includes(key) && parents.includes(parent ?? ''));
   }
 
-  /** The schema knows only the stored names of keys. @param {any} value @param {string} [parent] @returns {any} */
-  withStoredNames(value, parent) {
-    const stored = (/** @type {string} */ name) => this.aliasOf(parent, name)?.[1] ?? name;
-    if (typeof value === 'string') return stored(value);
-    if (Array.isArray(value)) return value.map(entry => this.withStoredNames(entry, parent));
+  /** The schema knows only the standard names of keys. @param {any} value @param {string} [parent] @returns {any} */
+  withStandardNames(value, parent) {
+    const standard = (/** @type {string} */ name) => this.aliasOf(parent, name)?.[0] ?? name;
+    if (typeof value === 'string') return standard(value);
+    if (Array.isArray(value)) return value.map(entry => this.withStandardNames(entry, parent));
     if (!isRecord(value)) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, entry]) => [stored(key), this.withStoredNames(entry, stored(key))]));
+    return Object.fromEntries(Object.entries(value).map(([key, entry]) => [standard(key), this.withStandardNames(entry, standard(key))]));
   }
 
   /** The changes with the names that their keys have in the text. @param {Edit[]} edits */
@@ -66,8 +66,8 @@ class Forms {
     return edits.map(({ path, value }) => {
       let at = this.versions.current.content;
       const written = path.map((step, depth) => {
-        const standard = this.aliasOf(path.slice(0, depth).findLast(key => !/^\d+$/.test(key)), step)?.[0];
-        const key = standard && at?.[standard] !== undefined ? standard : step;
+        const older = this.aliasOf(path.slice(0, depth).findLast(key => !/^\d+$/.test(key)), step)?.[1];
+        const key = older && at?.[older] !== undefined ? older : step;
         at = at?.[key];
         return key;
       });

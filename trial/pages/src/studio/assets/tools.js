@@ -21,7 +21,7 @@ const TOOLS = {
   cut: {
     name: 'be isolated',
     about: 'No messages between the node and all others for 3 s',
-    act: node => ({ cut: { sides: [[node], ['rest']] } }),
+    act: node => ({ network_partition: { sides: [[node], ['rest']] } }),
     lasts: '3s',
   },
   disk: { name: 'lose its disk', about: 'The process dies and starts again with an empty disk', act: node => ({ lose_disk: { node } }), lasts: '3s' },

@@ -124,8 +124,9 @@ impl KeptFailure {
     pub fn of_repro(file: &Path, text: &str) -> Result<Option<KeptFailure>, String> {
         let mut value = json::value(text)?;
         let origin = value.get_mut("origin").map(serde_json::Value::take).unwrap_or_default();
-        let is_required =
-            |origin: &Origin| origin.bucket.iter().any(|it| it.split('/').next().is_some_and(is_requirement));
+        let is_required = |origin: &Origin| {
+            origin.bucket.iter().any(|it| is_requirement(trial_library::bucket::check_of(it)))
+        };
         let origin: Option<Origin> =
             crate::scenario::part_from_json(&origin).map_err(|why| format!("`origin`: {why}"))?;
         let origin = origin.filter(|it| it.bucket.is_some() || it.cause.is_some());

@@ -114,7 +114,7 @@ impl Rerun<'_> {
             later.into_iter().filter(|it| !it.follows).map(|it| (it.cause, Some(it.signature.to_string())));
         let mut all = own.chain([(cause, noticed)]);
         all.all(|(cause, noticed)| {
-            let check = noticed.as_deref().and_then(|it| it.split('/').next()).unwrap_or_default();
+            let check = noticed.as_deref().map(trial_library::bucket::check_of).unwrap_or_default();
             let (kind, noticed) = (kind_in(check, &cause, &scenario), noticed.into_iter().collect());
             [cause, kind].iter().any(|it| self.kept.is_open_beside(self.name, it, &noticed))
         })

@@ -82,7 +82,7 @@ fn of_check(ran: &ScenarioRuns, check: &str) -> TestCase {
 
 /// Whether a check has failed in a run of this bucket.
 fn is_broken(check: &str, bucket: &Bucket) -> bool {
-    let mut noticed = bucket.noticed.iter().filter_map(|kind| kind.split('/').next());
+    let mut noticed = bucket.noticed.iter().map(|kind| trial_library::bucket::check_of(kind));
     bucket.check() == check || noticed.any(|noticed| noticed == check)
 }
 

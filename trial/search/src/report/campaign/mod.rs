@@ -17,6 +17,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use trial_model::event::EventKind;
 use trial_sim::judge::served::RequestCounts;
+use trial_sim::scenario::aliases::check_names;
 
 pub use join::{JoinError, join};
 
@@ -151,9 +152,10 @@ pub struct ScenarioRuns {
     /// The sum of their real times, in milliseconds.
     pub took_ms: u64,
     /// The names of the checks that were active.
+    #[serde(deserialize_with = "check_names")]
     pub checks: Vec<String>,
     /// Those of them that have not held in every run.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", deserialize_with = "check_names")]
     pub not_held: BTreeMap<String, NotHeld>,
     /// What stands against the runs that passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -238,6 +240,7 @@ pub(crate) const OF_EXCUSE: &str = "no_excuse ";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Objection {
     /// Its name, or `no_excuse` with a space and the name of an excuse.
+    #[serde(deserialize_with = "check_names")]
     pub requirement: String,
     /// The number of these runs.
     pub runs: u64,
@@ -322,7 +325,7 @@ pub struct Bucket {
     /// The failure report. Its commands work in the directory of `summary.json`.
     pub report: String,
     /// The name of the violated check in the run that shows it best. Empty if [`kind`](Self::kind) names it.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty", deserialize_with = "check_names")]
     pub check: String,
     /// What the checks have reported in its runs, as `CHECK/HASH`, and other names under which its runs were sorted first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -440,7 +443,7 @@ impl CampaignSummary {
             let option = match requirement.strip_prefix(OF_EXCUSE) {
                 Some(name) => format!("`--no-excuse {name}`"),
                 None if needs_limit => {
-                    format!("a requirement on `{}`", crate::scenario::aliases::standard_name(requirement))
+                    format!("a requirement on `{requirement}`")
                 }
                 None => format!("`--require {requirement}`"),
             };
@@ -603,7 +606,7 @@ impl Bucket {
 
     /// The name of the violated check, or one of the `RUN_` constants.
     pub fn check(&self) -> &str {
-        if self.check.is_empty() { self.kind.split('/').next().unwrap_or(&self.kind) } else { &self.check }
+        if self.check.is_empty() { trial_library::bucket::check_of(&self.kind) } else { &self.check }
     }
 
     /// The smallest number of faults with which the failure is known to occur.

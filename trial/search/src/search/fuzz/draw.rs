@@ -540,8 +540,17 @@ mod tests {
             here.dedup();
             here.into_iter().for_each(|kind| *kinds.entry(kind).or_default() += 1);
         }
-        for kind in ["crash", "shutdown", "pause", "cut", "slow_link", "lossy_link", "reset", "drop", "delay"]
-        {
+        for kind in [
+            "crash",
+            "shutdown",
+            "pause",
+            "network_partition",
+            "slow_link",
+            "lossy_link",
+            "reset",
+            "drop",
+            "delay",
+        ] {
             let times = kinds.get(kind).copied().unwrap_or(0);
             assert!((20..290).contains(&times), "{kind} in {times} of 300: {kinds:?}");
         }

@@ -228,7 +228,7 @@ fn shutdown(node: &str) -> Value {
 }
 
 fn cut(one: &str, others: &[&str]) -> Value {
-    json!({ "cut": { "sides": [[one], others] } })
+    json!({ "network_partition": { "sides": [[one], others] } })
 }
 
 /// Loses a kind of request.

@@ -83,12 +83,10 @@ mod tests {
         };
         keys.retain(|key| *key != "log.retention.minutes" && !names(key).any(|it| NO_CLOCKS.contains(&it)));
         for seed in 0..400 {
-            let options = DrawOptions {
-                transactions: true,
-                groups: true,
-                operators: seed % 4 == 0,
-                ..DrawOptions::default()
-            };
+            let options = DrawOptions::default()
+                .with_area("transactions")
+                .with_area("groups")
+                .with_area_if("operators", seed % 4 == 0);
             let scenario = if seed % 4 == 1 { calm::draw(seed, options) } else { cluster(seed, options).0 };
             let text = serde_json::to_string(&scenario).expect("the scenario can be written as JSON");
             keys.retain(|key| !names(key).any(|it| text.contains(&format!("\"{it}\""))));

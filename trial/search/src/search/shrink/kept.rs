@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 use trial_model::printable::printable;
+use trial_sim::scenario::aliases::other_name;
 
 /// Paths into a scenario with the values that must stay there.
 #[derive(Clone, Debug, Default)]
@@ -19,13 +20,15 @@ impl KeptParts {
             let mut at = scenario;
             let mut named = Vec::new();
             for (nth, step) in path.iter().enumerate() {
+                // The scenario has the standard names of keys.
+                let step = other_name(&named, step).filter(|other| at.get(other).is_some()).unwrap_or(step);
                 let Some(next) = child(at, step) else {
                     let shown = path[..=nth].join(".");
                     return Err(format!("there is nothing at `{}` to keep", printable(&shown)));
                 };
                 named.push(match at {
                     Value::Array(_) => identity(next).unwrap_or(step).to_string(),
-                    _ => step.clone(),
+                    _ => step.to_string(),
                 });
                 at = next;
             }

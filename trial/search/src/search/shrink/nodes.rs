@@ -152,7 +152,7 @@ mod tests {
               { "id": "a", "when": { "at": "1s" }, "do": { "pause": { "node": "broker-2" } } },
               { "id": "b", "when": { "step": "a" }, "do": { "pause": { "node": "broker-3" } } },
               { "id": "c", "when": { "at": "1s" }, "do": { "pause": { "node": "broker-3" } } },
-              { "id": "d", "when": { "at": "1s" }, "do": { "cut": { "sides": [["broker-1", "broker-2"], ["broker-3"]] } } }
+              { "id": "d", "when": { "at": "1s" }, "do": { "network_partition": { "sides": [["broker-1", "broker-2"], ["broker-3"]] } } }
             ] }"#;
         let scenario: Scenario = serde_json::from_str(text).expect("the scenario is valid");
         let less = without_broker(&scenario, 2);
@@ -167,6 +167,6 @@ mod tests {
         let ids: Vec<&str> = less.faults.iter().map(|fault| fault.id.as_str()).collect();
         assert_eq!(ids, ["c", "d"]);
         let written = serde_json::to_string(&less.faults[1].act).expect("the value can be written as JSON");
-        assert_eq!(written, r#"{"cut":{"sides":[["broker-1"],["broker-2"]],"one_way":false}}"#);
+        assert_eq!(written, r#"{"network_partition":{"sides":[["broker-1"],["broker-2"]],"one_way":false}}"#);
     }
 }

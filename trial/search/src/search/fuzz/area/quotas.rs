@@ -116,13 +116,11 @@ mod tests {
     #[test]
     fn every_cluster_has_what_the_options_ask_for() {
         for index in 0..100 {
-            let options = DrawOptions {
-                costs: true,
-                racks: true,
-                quotas: true,
-                transactions: index % 2 == 0,
-                ..DrawOptions::default()
-            };
+            let options = DrawOptions::default()
+                .with_area("costs")
+                .with_area("racks")
+                .with_area("quotas")
+                .with_area_if("transactions", index % 2 == 0);
             let scenario = draw(nth_seed(6, index), options);
             let topology = &scenario.topology;
             assert!(is_sound(&scenario), "{scenario:?}");

@@ -16,7 +16,7 @@ use crate::{
 };
 
 declare! {
-    requirement(wait);
+    requirement(produce_latency);
     about "Produce latency stays within the limits of `produce_latency`. A failed send is never acknowledged, so it exceeds every limit. One without a response counts with its time so far.";
     needs [Frames Records ProgramWork];
     leads_to [];

@@ -13,7 +13,7 @@ use crate::{
 };
 
 declare! {
-    requirement(no_repeats);
+    requirement(no_duplicate_processing);
     about "No group processes a record twice, or one of an aborted transaction. Two results of the same record are the same. Its key in scenarios is `no_duplicate_processing`.";
     needs [Frames Subscriptions Records ProgramWork];
     leads_to [];
