@@ -16,7 +16,9 @@ pub enum FaultKind {
     Shutdown,
     Pause,
     SlowNode,
+    #[serde(rename = "network_partition")]
     Cut,
+    #[serde(rename = "one_way_partition")]
     OneWayCut,
     SlowLink,
     LossyLink,
