@@ -1,8 +1,7 @@
 //! Whether the images and the volumes of programs exist.
 
 use trial_model::printable::printable;
-
-use crate::scenario::{Scenario, containers::VolumeEntry};
+use trial_scenario::{Scenario, containers::VolumeEntry};
 
 /// The digest of an image. It is unpacked at its first use. Fails with a sentence.
 pub fn image_digest(scenario: &Scenario, name: &str) -> Result<String, String> {

@@ -6,20 +6,18 @@ use std::{
 };
 
 use trial_model::{command::NewRecord, event::RecordTag, time::Instant};
+use trial_scenario::{
+    Scenario,
+    input::{Input, Sender, Target},
+};
 use trial_services::{
     ids,
     input::{Framing, Generator, InputError, InputSpec, SchemaFile},
     registry::{Format, Registry},
 };
+use trial_world::{World, clock::EPOCH};
 
 use super::ProgramOutcome;
-use crate::{
-    scenario::{
-        Scenario,
-        input::{Input, Sender, Target},
-    },
-    world::{World, clock::EPOCH},
-};
 
 /// The inputs of all clients.
 #[derive(Default)]

@@ -1,12 +1,8 @@
 //! How guests reach the judge of their world.
 
+use trial_judge::{Judge, check::Inspector, observing::JudgeAside, wire::WireFact};
 use trial_model::units::NodeId;
-
-use crate::{
-    check::Inspector,
-    judge::{Judge, observing::JudgeAside, wire::WireFact},
-    world::World,
-};
+use trial_world::World;
 
 /// Waits for the judge's answer. `None` in a run without a judge.
 pub fn ask_judge<T: Send + 'static>(

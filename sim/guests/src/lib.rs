@@ -40,16 +40,12 @@ pub mod stall;
 pub mod unready;
 
 use trial_model::time::Instant;
+use trial_scenario::Scenario;
+use trial_world::World;
 
 #[cfg(feature = "wire")]
 pub use self::inputs::{Inputs, add_inputs};
 pub use self::{machines::*, outcome::ProgramOutcome};
-use self::{scenario::Scenario, world::World};
-use crate as guests;
-use trial_judge::{self as judge, check};
-use trial_scenario::{self as scenario, family, words};
-use trial_trace as trace;
-use trial_world as world;
 
 /// Builds the world of a short run that fills a cache: with seed 1, without a judge or guests, and ending at an instant.
 pub type WarmUpWorld = fn(&Scenario, Instant) -> World;

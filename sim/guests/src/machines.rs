@@ -3,13 +3,13 @@
 use std::any::Any;
 
 use trial_programs::StageMachines;
+use trial_world::World;
 
 use super::{ProgramOutcome, kafka::Cluster, programs::Programs};
 pub use super::{
     kafka::{add_kafka, missing_lines, prepare_kafka},
     programs::{add_programs, follow_input, on_hang, on_stall, prepare_programs},
 };
-use crate::world::World;
 
 /// The machines of the programs, and then those of the servers.
 pub fn stages(world: &mut World) -> Vec<StageMachines<'_>> {

@@ -16,7 +16,7 @@ pub struct ProgramOutcome {
     /// The program that has kept the stack from getting ready.
     pub unready: Option<unready::UnreadyProgram>,
     /// A gap for each line that Apache Kafka does not print.
-    pub missing_lines: Vec<crate::check::Gap>,
+    pub missing_lines: Vec<trial_judge::check::Gap>,
     /// The servers that have ended themselves with an error, when, and with which.
     pub fatal: Vec<(Instant, NodeId, String)>,
     /// Whether the programs were still at work when their time to come to rest was over.
@@ -29,17 +29,17 @@ pub struct ProgramOutcome {
     /// Why the run has not tested them, if they have accepted no request of an HTTP client.
     pub without_load: Option<String>,
     /// Why `services_recover` is not judged. The report moves it to the run's outcomes.
-    pub recovery_not_judged: Option<crate::check::NotJudged>,
+    pub recovery_not_judged: Option<trial_judge::check::NotJudged>,
     /// How the requests of each HTTP client were served.
-    pub requests: Vec<crate::judge::served::RequestTotals>,
+    pub requests: Vec<trial_judge::served::RequestTotals>,
     /// The services that have not recovered. The report moves them to the run's violations.
-    pub unrecovered: Vec<crate::judge::Violation>,
+    pub unrecovered: Vec<trial_judge::Violation>,
     /// Whether neither `verify` nor an assertion has judged their results.
     pub is_unchecked: bool,
     /// What their Kafka clients did wrong, the earliest first.
-    pub findings: Vec<crate::judge::client::ClientFinding>,
+    pub findings: Vec<trial_judge::client::ClientFinding>,
     /// The configs that their requests show.
-    pub settings: crate::judge::client::ClientSettings,
+    pub settings: trial_judge::client::ClientSettings,
     /// When `verify` started beside a running program, and for how long the programs had been idle.
     pub verified: Option<(Instant, std::time::Duration)>,
     /// What else the reader of the report should know, a sentence each.
@@ -51,7 +51,7 @@ pub struct ProgramOutcome {
     /// Why the files that they have written could not be kept.
     pub unkept: Option<String>,
     /// Their processes, if a check has failed.
-    pub processes: Vec<crate::judge::failure::ProcessRecord>,
+    pub processes: Vec<trial_judge::failure::ProcessRecord>,
     /// A sentence for each program that has not shut down cleanly after SIGTERM.
     pub unclean_shutdowns: Vec<String>,
     /// For each program that hangs or is silent, the moment.
@@ -61,7 +61,7 @@ pub struct ProgramOutcome {
     /// How each uses threads, and since when. A later entry adds to the earlier ones.
     pub threads: Vec<(NodeId, stall::ThreadUsage, Instant)>,
     /// The result of `verify.arrives`.
-    pub arrivals: crate::judge::journal::ArrivalOutcome,
+    pub arrivals: trial_judge::journal::ArrivalOutcome,
     /// Their processor time.
     pub cpu: std::time::Duration,
 }
@@ -71,7 +71,7 @@ impl ProgramOutcome {
     pub fn why_unjudged(&self) -> Option<String> {
         self.missing_lines
             .iter()
-            .find(|it| it.need == crate::check::Need::ClusterLines)
+            .find(|it| it.need == trial_judge::check::Need::ClusterLines)
             .map(|it| it.warning())
     }
 }

@@ -1,8 +1,7 @@
 //! A stall of a program's thread, which the fault `preempt` has caused.
 
 use serde::{Deserialize, Serialize};
-
-use crate::scenario::faults::preempt::StallPoint;
+use trial_scenario::faults::preempt::StallPoint;
 
 /// One thread stands while the others go on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

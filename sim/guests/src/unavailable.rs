@@ -3,10 +3,13 @@
 
 use std::path::Path;
 
+use trial_judge::check::Gap;
+use trial_scenario::Scenario;
+use trial_world::World;
+
 #[cfg(not(feature = "wire"))]
 pub use self::without_wire::{Inputs, add_inputs};
 use super::{ProgramOutcome, WarmUpWorld};
-use crate::{check::Gap, scenario::Scenario, world::World};
 
 const NO_PROGRAMS: &str = "programs need Linux 5.11 or newer on x86-64 or arm64: use such a machine or container, or run them against `trial serve`";
 const NO_KAFKA: &str = "Apache Kafka runs in the simulation only on Linux 5.11 or newer, on x86-64 or arm64: use such a machine or container";

@@ -1,12 +1,12 @@
 //! The failure of a stack that never gets ready.
 
-use trial_model::units::NodeId;
-
-use crate::{
+use trial_judge::{
+    Judge,
     check::{Finding, Label, Violation},
-    judge::{Judge, failure::ProcessRecord},
-    words::shortened,
+    failure::ProcessRecord,
 };
+use trial_model::units::NodeId;
+use trial_scenario::words::shortened;
 
 /// A program that never gets ready.
 #[derive(Debug)]

@@ -2,9 +2,9 @@
 
 use trial_model::{time::Instant, units::NodeId};
 use trial_programs::{Machine, Stage};
+use trial_world::{NodeIndex, World, clock::NodeClock};
 
 use super::{kafka::Cluster, programs::Programs};
-use crate::world::{NodeIndex, World, clock::NodeClock};
 
 /// Where the world stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

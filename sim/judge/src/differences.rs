@@ -14,6 +14,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet, Offset},
 };
+use trial_scenario::{
+    Scenario,
+    broker_configs::broker_config,
+    damage::Damage,
+    file::{Acks, Actor},
+};
+use trial_trace::world_event::{Stop, WorldEvent};
 
 use self::delays::Delays;
 use super::{
@@ -23,15 +30,6 @@ use super::{
     state::Cluster,
 };
 use crate::require::Required;
-use crate::{
-    scenario::{
-        Scenario,
-        broker_configs::broker_config,
-        damage::Damage,
-        file::{Acks, Actor},
-    },
-    trace::world_event::{Stop, WorldEvent},
-};
 
 /// A case in which a run on Kafka may end otherwise.
 #[derive(Debug)]

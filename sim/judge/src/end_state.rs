@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use trial_model::units::{NodeId, Offset, TopicPartition};
+use trial_trace::names::RunNames;
 
 use super::{history::SendOutcome, scene::Scene, state::Partition};
-use crate::trace::names::RunNames;
 
 /// What each thing is, by its name: `the owner of orders-0 in group billing` is `c1`.
 pub type EndState = BTreeMap<String, String>;

@@ -11,15 +11,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, NodeSet},
 };
+use trial_scenario::words::{grouped, moment};
+use trial_trace::{
+    names::{RunNames, VERIFY},
+    world_event::{Phase, WorldEvent},
+};
 
 use super::{setup::JudgeSetup, wire::Wire};
-use crate::{
-    trace::{
-        names::{RunNames, VERIFY},
-        world_event::{Phase, WorldEvent},
-    },
-    words::{grouped, moment},
-};
 
 /// A fault explains exits for so long after its end: leaders are elected, and databases recover.
 const AFTERMATH: Duration = Duration::from_secs(30);

@@ -1,10 +1,11 @@
 //! Compares the violations of a run with what its scenario expects.
 
+use trial_scenario::{expect::Expect, values::ExcuseName};
+
 use crate::{
     check::{CATALOGUE, Kind, info},
     consequences::{consequences_of, leads_to},
     excuse::Excused,
-    scenario::{expect::Expect, values::ExcuseName},
 };
 
 /// What an [`Expect`] means for the checks.
@@ -58,8 +59,9 @@ impl Expectation for Expect {
 
 #[cfg(test)]
 mod tests {
+    use trial_scenario::values::CheckName;
+
     use super::*;
-    use crate::scenario::values::CheckName;
 
     #[test]
     fn consequences_are_expected_too() {

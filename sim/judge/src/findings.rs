@@ -88,13 +88,13 @@ macro_rules! declare {
             $(as $mistake:ident $(at [$($event:ident)*])? $(but $rule:literal)?)? $(formerly $($former:literal)*)?;)*
     ) => {
         pub(crate) const INFO: $crate::check::CheckInfo =
-            $crate::judge::scene::$kind(stringify!($name), $($code,)? $about)$(.$with($($argument)?))*
+            $crate::scene::$kind(stringify!($name), $($code,)? $about)$(.$with($($argument)?))*
                 $($(.needing($crate::check::Need::$need))*)?;
 
-        pub(crate) const DECLARED: $crate::judge::scene::Declared = $crate::judge::scene::Declared {
+        pub(crate) const DECLARED: $crate::scene::Declared = $crate::scene::Declared {
             info: INFO,
             leads_to: &[$(super::$effect::INFO.name),*],
-            relies_on: declare!(@some $($crate::judge::scene::ReliesOn::$metadata)?),
+            relies_on: declare!(@some $($crate::scene::ReliesOn::$metadata)?),
             findings: &[$($crate::check::Finding::$finding),*],
         };
 
@@ -106,7 +106,7 @@ macro_rules! declare {
         impl $crate::check::Finding {
             $(
                 #[doc = concat!("`", stringify!($name), "`: ", $pattern)]
-                pub const $finding: Self = Self(&$crate::judge::findings::FindingInfo {
+                pub const $finding: Self = Self(&$crate::findings::FindingInfo {
                     name: stringify!($finding),
                     check: stringify!($name),
                     pattern: $pattern,

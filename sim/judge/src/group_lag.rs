@@ -83,7 +83,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn lags(result: WorkResult, commits: Option<u64>, waits: u64) -> Vec<GroupLag> {
         let mut bench = Bench::with("consumers_reach_the_end", |setup| {

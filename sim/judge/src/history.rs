@@ -11,15 +11,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, Offset, TopicId, TopicPartition},
 };
+use trial_trace::world_event::{Phase, WorldEvent};
 
 use crate::{
-    judge::{
-        counts::CountedRecord,
-        losses::{GivenUp, SilentRefusals},
-        state::Lookup,
-        transactions::{SentTransaction, SentTransactions, TransactionOutcome},
-    },
-    trace::world_event::{Phase, WorldEvent},
+    counts::CountedRecord,
+    losses::{GivenUp, SilentRefusals},
+    state::Lookup,
+    transactions::{SentTransaction, SentTransactions, TransactionOutcome},
 };
 
 mod finding;

@@ -11,6 +11,10 @@ use trial_model::{
     time::{Instant, Now},
     units::{NodeId, NodeRole, NodeSet},
 };
+use trial_trace::{
+    observer::SteppedNode,
+    world_event::{Stop, WorldEvent},
+};
 
 use super::{
     found::{EarlyViolation, Found},
@@ -20,10 +24,6 @@ use super::{
     requests::OpenRequests,
     scene::{Answer, CheckInfo, Inside, Inspect, Rest, Watch},
     setup::JudgeSetup,
-};
-use crate::trace::{
-    observer::SteppedNode,
-    world_event::{Stop, WorldEvent},
 };
 
 /// The least time between two looks at a server at rest.

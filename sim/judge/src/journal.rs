@@ -7,9 +7,9 @@ use trial_model::{
     time::Instant,
     units::{NodeId, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::Violation;
-use crate::trace::world_event::WorldEvent;
 
 /// The result of `verify.arrives`.
 #[derive(Debug, Default)]

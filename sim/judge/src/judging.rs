@@ -13,6 +13,11 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset},
 };
+use trial_scenario::{file::Verify, words::moment};
+use trial_trace::{
+    names::{RunNames, VERIFY},
+    world_event::{Phase, WorldEvent},
+};
 
 use super::{
     client::ClientWatch,
@@ -38,15 +43,7 @@ use super::{
     wire::WireFact,
 };
 use crate::require::Required;
-pub use crate::trace::observer::{Recovery, SHORTEST_AUDIT};
-use crate::{
-    scenario::file::Verify,
-    trace::{
-        names::{RunNames, VERIFY},
-        world_event::{Phase, WorldEvent},
-    },
-    words::moment,
-};
+pub use trial_trace::observer::{Recovery, SHORTEST_AUDIT};
 
 const TICK: Duration = Duration::from_millis(100);
 /// A liveness check that held so shortly before the end of a run is not reported before one that did not.

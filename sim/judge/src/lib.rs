@@ -81,6 +81,3 @@ pub use self::{
     judging::{Judge, Recovery},
     setup::{ClientInfo, ClientKind, FirstStart, JudgeSetup, MemberInfo, Patience, TopicRules, WorkPlan},
 };
-use crate as judge;
-use trial_scenario::{self as scenario, words};
-use trial_trace::{self as trace, secrets};

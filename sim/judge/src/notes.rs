@@ -1,10 +1,12 @@
 //! What a report notes about programs, apart from its verdict.
 
+use trial_scenario::words::moment;
+use trial_trace::names::RunNames;
+
 use super::{
     ledger::{ConsumedState, Ledger},
     programs::{SHOWN, is_of_system_call},
 };
-use crate::{trace::names::RunNames, words::moment};
 
 /// A sentence each for refused system calls, restarts, logged failures, consumers that exited with records left, heartbeats,
 /// and unreached assertions.
@@ -16,11 +18,9 @@ pub fn notes(ledger: &Ledger<'_>, names: &RunNames) -> Vec<String> {
         ledger.readers().filter(|it| ledger.consumed(it).any(|it| it.state == ConsumedState::Pending));
     let exits = behind.flat_map(|it| it.nodes).filter_map(|node| {
         let at = history.wire.nodes.get(&node)?.exited_at()?;
-        let error = history
-            .programs
-            .output
-            .last_error(node)
-            .map_or(String::new(), |it| format!(". It printed: {}", crate::words::shortened(it, 300)));
+        let error = history.programs.output.last_error(node).map_or(String::new(), |it| {
+            format!(". It printed: {}", trial_scenario::words::shortened(it, 300))
+        });
         Some(format!(
             "{} exited with code 0 at {}, and is not restarted{error}",
             names.node_name(node),

@@ -5,19 +5,15 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
-
-use crate::{
-    Inspector, Judge,
-    found::EarlyViolation,
-    trace::{
-        InputKind,
-        batch::{Aside, Batch},
-        clock::NodeClock,
-        observer::{Observer, Recovery, StepWatch, SteppedNode},
-        world_event::WorldEvent,
-    },
-    wire::WireFact,
+use trial_trace::{
+    InputKind,
+    batch::{Aside, Batch},
+    clock::NodeClock,
+    observer::{Observer, Recovery, StepWatch, SteppedNode},
+    world_event::WorldEvent,
 };
+
+use crate::{Inspector, Judge, found::EarlyViolation, wire::WireFact};
 
 /// What reaches the judge beside the events, as an [`Aside`] of a batch.
 pub enum JudgeAside {

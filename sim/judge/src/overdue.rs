@@ -3,8 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{time::Instant, units::NodeId};
-
-use crate::trace::world_event::WorldEvent;
+use trial_trace::world_event::WorldEvent;
 
 /// Timers of a server may be so much later than its settings say.
 const SLACK: Duration = Duration::from_millis(100);

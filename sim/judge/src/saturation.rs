@@ -1,11 +1,11 @@
 //! A wait that the bandwidth of a machine explains.
 
 use trial_model::units::NodeRole;
+use trial_trace::{congestion::Saturation, names::RunNames};
 
 use crate::{
     check::{Label, Violation, Wait},
     findings::Finding,
-    trace::{congestion::Saturation, names::RunNames},
 };
 
 /// A message that takes so many nanoseconds can stall a node.

@@ -9,6 +9,8 @@ use trial_model::{
     time::{ClockJump, Instant, Now},
     units::{NodeId, TopicPartition},
 };
+use trial_scenario::file::{Coordination, Kafka};
+use trial_trace::{observer::NodeMachine, stored::DiskFiles, world_event::WorldEvent};
 
 use super::{
     client::{
@@ -28,11 +30,6 @@ use super::{
     require::Outcome,
     setup::{ClientKind, JudgeSetup},
     state::{Cluster, Partition},
-};
-use crate::{
-    scenario::file::{Coordination, Kafka},
-    trace::world_event::WorldEvent,
-    trace::{observer::NodeMachine, stored::DiskFiles},
 };
 
 /// Whether a check demands that something bad never happens, or that something good happens in time.

@@ -13,14 +13,12 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId},
 };
+use trial_scenario::file::Coordination;
 
 use crate::{
-    judge::{
-        failure::output::is_prose,
-        needs::{Gap, Need},
-        require::Requirement,
-    },
-    scenario::file::Coordination,
+    failure::output::is_prose,
+    needs::{Gap, Need},
+    require::Requirement,
 };
 
 /// The kind of a client.
@@ -351,7 +349,7 @@ pub struct JudgeSetup {
     /// The quorum's voters, or the servers of ZooKeeper.
     pub controllers: Vec<NodeId>,
     /// The brokers and controllers that are one process.
-    pub combined: crate::scenario::combined::Combined,
+    pub combined: trial_scenario::combined::Combined,
     /// The brokers.
     pub brokers: Vec<NodeId>,
     /// The brokers that stand in a rack.

@@ -20,11 +20,9 @@ use trial_model::{
         ProducerEpoch, ProducerId, Sequence, TopicId, TopicPartition,
     },
 };
+use trial_trace::world_event::{Phase, Stop, WorldEvent};
 
-use crate::{
-    check::{ClientInfo, ClientKind, Judge, JudgeSetup, MemberInfo, TopicRules, TransactionInfo},
-    trace::world_event::{Phase, Stop, WorldEvent},
-};
+use crate::check::{ClientInfo, ClientKind, Judge, JudgeSetup, MemberInfo, TopicRules, TransactionInfo};
 
 pub use self::{clients::*, zookeeper::*};
 

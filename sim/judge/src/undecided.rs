@@ -1,17 +1,17 @@
 //! What a run leaves open about a program, because the wire does not show the inside of its process.
 
 use trial_model::time::Instant;
+use trial_scenario::{
+    require::{LagLimits, WaitLimits},
+    words::{brief, moment, records},
+};
+use trial_trace::names::VERIFY;
 
 use super::{
     client::commits::Commits,
     ledger::{Ledger, Reader, ReaderKind},
     require::{Outcome, Requirement, limit_note},
     totals::Waits,
-};
-use crate::scenario::require::{LagLimits, WaitLimits};
-use crate::{
-    trace::names::VERIFY,
-    words::{brief, moment, records},
 };
 
 /// Why a requirement that is not violated has not held either.

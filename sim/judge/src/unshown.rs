@@ -4,20 +4,17 @@
 use std::{collections::BTreeMap, fmt};
 
 use trial_model::{client::pattern::Pattern, protocol::ErrorCode, units::NodeSet};
+use trial_scenario::{
+    Scenario,
+    file::{Actor, Client, Consumer, Start},
+};
+use trial_trace::{attempts::Attempts, names::RunNames};
 
 use super::{
     Judge,
     differences::{Doubt, doubts},
     history::SendOutcome,
     untested::untested,
-};
-use crate::trace::attempts::Attempts;
-use crate::{
-    scenario::{
-        Scenario,
-        file::{Actor, Client, Consumer, Start},
-    },
-    trace::names::RunNames,
 };
 
 /// A part of the scenario that did not come about.
@@ -184,8 +181,10 @@ fn acked_records(judge: &Judge, names: &RunNames) -> BTreeMap<String, usize> {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::names::SharedNames;
+
     use super::*;
-    use crate::{check::JudgeSetup, trace::names::SharedNames};
+    use crate::check::JudgeSetup;
 
     #[test]
     fn a_topic_that_was_never_created_is_named_with_its_error() {

@@ -1,6 +1,13 @@
 //! Has a run tested the user's programs? If one has done none of its work, the checks had nothing of it to judge.
 
 use trial_model::{protocol::produce::Acks, units::NodeId};
+use trial_scenario::{
+    Scenario,
+    file::Program,
+    services::BrokerListener,
+    words::{grouped, records},
+};
+use trial_trace::names::VERIFY;
 
 use super::{
     ledger::Ledger,
@@ -9,11 +16,6 @@ use super::{
     scene::Scene,
     setup::ClientKind,
     wire::{ProcessLife, Traffic},
-};
-use crate::{
-    scenario::{Scenario, file::Program, services::BrokerListener},
-    trace::names::VERIFY,
-    words::{grouped, records},
 };
 
 const ADDRESSES: [&str; 2] = ["{bootstrap}", ":9092"];

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::scenario::{
+use crate::{
     Scenario,
     file::{Action, Fault, Trigger},
     values::Span,

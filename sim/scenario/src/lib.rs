@@ -76,6 +76,5 @@ pub mod second_cluster;
 mod failover;
 pub mod min_insync;
 
-use crate as scenario;
 pub use faults::damage_file as damage;
 pub use file::Scenario;

@@ -20,7 +20,7 @@ pub use self::{
     notes::fingerprint,
     recorder::{CauseRecorder, Selection},
 };
-use crate::trace::{InputKind, world_event::WorldEvent};
+use crate::{InputKind, world_event::WorldEvent};
 
 /// The number of a step among all steps of the run.
 pub type StepId = usize;

@@ -4,12 +4,11 @@ use std::ops::Range;
 
 pub use trial_host::links::Half as MessageSide;
 use trial_model::{time::Instant, units::NodeId};
+use trial_scenario::{faults::Direction, values::Bandwidth, words::brief};
 
 use crate::{
     acted::{ActedSetting, Harm, SettingEffect},
     names::RunNames,
-    scenario::{faults::Direction, values::Bandwidth},
-    words::brief,
 };
 
 /// A time in which packets waited for the bandwidth of a link.

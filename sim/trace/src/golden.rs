@@ -13,7 +13,7 @@ use trial_model::{
 };
 
 use super::{Reader, Step};
-use crate::trace::{
+use crate::{
     names::RunNames,
     world_event::{WorldEvent, world_line},
 };

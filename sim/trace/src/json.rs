@@ -10,14 +10,11 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_scenario::Scenario;
 
 use self::spelling::{Called, Spelled, number, quote_display, spell};
 use super::{InputKind, Reader, Step, world_line};
-use crate::{
-    scenario::Scenario,
-    state::Lookup,
-    trace::{names::RunNames, world_event::WorldEvent},
-};
+use crate::{names::RunNames, state::Lookup, world_event::WorldEvent};
 
 /// Writes one line for each event, in order: `{"i":7,"t":3066000123,"n":"broker-1","k":"hw.advance","by":"FETCH from
 /// broker-2","d":{…}}`.

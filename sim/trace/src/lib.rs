@@ -47,12 +47,11 @@ use trial_model::{
     units::NodeId,
 };
 
-use crate as trace;
 use crate::{
+    names::RunNames,
     secrets::{EventRedactor, Secrets},
-    trace::{names::RunNames, world_event::WorldEvent},
+    world_event::WorldEvent,
 };
-use trial_scenario::{self as scenario, Scenario, words};
 
 /// The format version of traces, run directories and the summary of one run.
 pub const FORMAT: u32 = 1;

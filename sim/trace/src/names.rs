@@ -14,7 +14,7 @@ use trial_model::{
     units::{NodeId, TopicId, TopicPartition},
 };
 
-pub use crate::scenario::own_nodes::{MIRROR, VERIFY};
+pub use trial_scenario::own_nodes::{MIRROR, VERIFY};
 
 /// Whether only brokers write to the topic: it stores the state of groups or of transactions.
 pub fn is_internal(topic: &str) -> bool {
@@ -29,7 +29,7 @@ pub struct RunNames {
     /// The newest topic that has each name. A topic may be deleted and created again with another id.
     latest: BTreeMap<TopicName, TopicId>,
     /// The brokers and controllers that are one process.
-    pub combined: crate::scenario::combined::Combined,
+    pub combined: trial_scenario::combined::Combined,
 }
 
 impl RunNames {

@@ -3,8 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use trial_model::{disk::FileName, record::batch::Batch, units::Offset};
-
-use crate::scenario::damage::Damage;
+use trial_scenario::damage::Damage;
 
 /// A disk with its page cache.
 pub trait DiskFiles {

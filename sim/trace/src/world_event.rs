@@ -8,9 +8,10 @@ use trial_model::{
     event::HaltReason,
     units::{NodeId, NodeSet},
 };
+use trial_scenario::values::WorldKind;
 
 use super::{golden::file_name, names::RunNames};
-use crate::{scenario::values::WorldKind, stored::DamageDone};
+use crate::stored::DamageDone;
 
 /// Why a process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

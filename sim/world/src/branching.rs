@@ -4,9 +4,10 @@
 //! triggers have their counts, and the judge has the premises of the faults that follow.
 
 use trial_model::time::Instant;
+use trial_scenario::Scenario;
 
 use super::{Observing, World};
-use crate::{Progress, scenario::Scenario};
+use crate::Progress;
 
 impl World {
     /// Must be called before the first instant.

@@ -8,9 +8,10 @@ use trial_model::{
     machine::Input,
     units::{NodeId, NodeRole, NodeSet},
 };
+use trial_scenario::combined::Combined;
+use trial_trace::world_event::Stop;
 
 use super::{Life, NodeIndex, World, director::Control, disk::DiskFault};
-use crate::{scenario::combined::Combined, trace::world_event::Stop};
 
 /// The combined nodes in which one role waits for the other.
 #[derive(Default)]

@@ -7,6 +7,7 @@ use trial_model::{
     machine::Input,
     units::{NodeId, NodeRole},
 };
+use trial_trace::world_event::{Stop, WorldEvent};
 
 use super::{
     Guests, Life, NodeIndex, World,
@@ -15,7 +16,6 @@ use super::{
     network::FaultId,
     pair::Signal,
 };
-use crate::trace::world_event::{Stop, WorldEvent};
 
 impl World {
     pub(super) fn apply_controls(&mut self) {

@@ -10,11 +10,9 @@ use trial_model::{
 };
 
 use super::{World, director::Control};
-use crate::{
-    scenario::{Scenario, file::Verify, own_nodes::BuiltInClients},
-    trace::clock::EPOCH,
-};
 use trial_model::config::TextSetting;
+use trial_scenario::{Scenario, file::Verify, own_nodes::BuiltInClients};
+use trial_trace::clock::EPOCH;
 
 /// What a node of a cluster with security starts with.
 #[derive(Clone, Debug)]

@@ -9,14 +9,12 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet},
 };
+use trial_scenario::Scenario;
+use trial_trace::{InputKind, world_event::Stop};
 
 use super::{
     NodeIndex, World,
     director::{Control, Recovery},
-};
-use crate::{
-    scenario::Scenario,
-    trace::{InputKind, world_event::Stop},
 };
 
 /// The processes of some nodes.

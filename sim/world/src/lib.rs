@@ -59,6 +59,16 @@ use trial_model::{
     time::{Instant, Now},
     units::NodeId,
 };
+use trial_trace::{
+    InputKind,
+    batch::{Aside, Batch},
+    causes::CauseRecorder,
+    digest::{self, Digest},
+    is_conversation,
+    names::{RunNames, SharedNames},
+    observer::{Observer, StepWatch},
+    world_event::Stop,
+};
 
 use self::{
     agenda::Agenda,
@@ -73,31 +83,16 @@ pub use self::{
     tally::Tally,
 };
 
-use crate as world;
 use crate::{
-    trace::{
-        InputKind,
-        batch::{Aside, Batch},
-        causes::CauseRecorder,
-        digest::{self, Digest},
-        is_conversation,
-        names::{RunNames, SharedNames},
-        observer::{Observer, StepWatch},
-        world_event::Stop,
+    clock::NodeClock,
+    director::{
+        Control, Director,
+        workload::{BuiltInClients, ClientTask, MIRROR},
     },
-    world::{
-        clock::NodeClock,
-        director::{
-            Control, Director,
-            workload::{BuiltInClients, ClientTask, MIRROR},
-        },
-        disk::Disk,
-        network::{Delivery, Network},
-    },
+    disk::Disk,
+    network::{Delivery, Network},
 };
-use trial_scenario::{self as scenario, family, words};
 pub use trial_trace::clock;
-use trial_trace::{self as trace, secrets};
 
 /// The index of a node in the world.
 pub type NodeIndex = usize;
@@ -115,7 +110,7 @@ pub struct World {
     /// The phases, the faults and the commands for clients.
     pub director: Director,
     /// The nodes that are a broker and a controller in one process.
-    pub combined: crate::scenario::combined::Combined,
+    pub combined: trial_scenario::combined::Combined,
     role_changes: combined::RoleChanges,
     watches: Vec<Box<dyn StepWatch>>,
     /// The names of nodes and topics.
@@ -150,7 +145,7 @@ pub struct World {
     /// Sentences for the report.
     notes: Vec<String>,
     /// The settings of the world itself that have acted, each time by itself.
-    acted: Vec<crate::trace::acted::ActedSetting>,
+    acted: Vec<trial_trace::acted::ActedSetting>,
 }
 
 /// How far a run has come.
@@ -159,7 +154,7 @@ pub struct Progress {
     /// The simulated time.
     pub at: Instant,
     /// The current phase.
-    pub phase: crate::trace::world_event::Phase,
+    pub phase: trial_trace::world_event::Phase,
     /// When the phase ends at the latest. If a settle phase goes into overtime, this moves on.
     pub phase_ends: Instant,
 }
@@ -710,9 +705,9 @@ pub struct Outcome {
     /// The counters.
     pub tally: Tally,
     /// What the result must not show.
-    pub secrets: crate::secrets::Secrets,
+    pub secrets: trial_trace::secrets::Secrets,
     /// The faults that happened.
-    pub faults: Vec<crate::trace::fault_record::FaultRecord>,
+    pub faults: Vec<trial_trace::fault_record::FaultRecord>,
     /// When the clients began, if they waited for the cluster.
     pub clients_began: Option<Instant>,
     /// When the setup noticed that all topics exist. A mirror and the automatic creation of topics wait for that.
@@ -722,7 +717,7 @@ pub struct Outcome {
     /// Processor time of the observers, if they had a thread of their own.
     pub observed: std::time::Duration,
     /// The settings of the world itself that have acted, each time by itself.
-    pub acted: Vec<crate::trace::acted::ActedSetting>,
+    pub acted: Vec<trial_trace::acted::ActedSetting>,
     /// The watches, with what they have seen.
     watches: Vec<Box<dyn StepWatch>>,
     /// When links had no bandwidth left.

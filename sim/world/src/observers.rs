@@ -7,12 +7,10 @@ use std::{
 };
 
 use trial_model::time::Instant;
+use trial_trace::{Recorder, names::SharedNames, observer::Observer, world_event::WorldEvent};
 
 use super::{Batch, Tally};
-use crate::{
-    cpu::ThreadClock,
-    trace::{Recorder, names::SharedNames, observer::Observer, world_event::WorldEvent},
-};
+use crate::cpu::ThreadClock;
 
 /// How many batches may wait for the observers. The simulation pauses when there are more.
 const AHEAD: usize = 8;

@@ -16,9 +16,9 @@ use trial_model::{
     node::Node,
     time::{Instant, earliest},
 };
+use trial_trace::world_event::Stop;
 
 use super::{Life, TICK, World, director::workload::MIRROR, engine::direct::Nodes};
-use crate::trace::world_event::Stop;
 
 /// How long the mirror must have had nothing to copy. The checks allow a consumer to lag for almost as long.
 const QUIET: Duration = Duration::from_secs(4);

@@ -16,16 +16,14 @@ use trial_model::{
     time::{Instant, Now},
     units::{DirectoryId, NodeId},
 };
+use trial_trace::{
+    digest::Chain,
+    observer::{NodeMachine, SteppedNode},
+    stored::DiskFiles,
+};
 
 use super::{NodeSecurity, SimulatedNode};
-use crate::{
-    trace::{
-        digest::Chain,
-        observer::{NodeMachine, SteppedNode},
-        stored::DiskFiles,
-    },
-    world::{clock::NodeClock, disk::Disks},
-};
+use crate::{clock::NodeClock, disk::Disks};
 
 /// The state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,14 +7,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
-
-use crate::{
-    trace::attempts::Attempts,
-    trace::names::MIRROR,
-    trace::{
-        names::RunNames,
-        world_event::{Phase, WorldEvent},
-    },
+use trial_trace::{
+    attempts::Attempts,
+    names::{MIRROR, RunNames},
+    world_event::{Phase, WorldEvent},
 };
 
 /// At most this many elections are described.
@@ -64,7 +60,7 @@ impl Tally {
                     self.delivered += 1;
                     self.attempts.read(node);
                 }
-                Event::ProgramFetched { records, .. } if node != crate::trace::names::VERIFY => {
+                Event::ProgramFetched { records, .. } if node != trial_trace::names::VERIFY => {
                     self.delivered += u64::from(*records)
                 }
                 Event::AdminDone { what, error } => self.attempts.answered(what, *error),

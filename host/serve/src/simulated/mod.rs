@@ -21,8 +21,8 @@ use trial_model::{
     node::Node,
     units::{NodeId, NodeRole, NodeSet},
 };
-use trial_world::disk::{Disk, DiskConfig};
 use trial_wire::Endpoint;
+use trial_world::disk::{Disk, DiskConfig};
 
 use self::{
     disk::{Platter, SimulatedDisk},

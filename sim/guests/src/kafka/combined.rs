@@ -15,17 +15,14 @@ use trial_model::{
     units::{NodeId, TopicPartition},
 };
 use trial_programs::Sockets;
+use trial_scenario::{broker_configs::controller_config, combined::Combined, file::Topology};
+use trial_trace::{InputKind, world_event::WorldEvent};
+use trial_world::{
+    NodeIndex, World,
+    network::{LinkFault, LinkFaultKind, MessageFault, MessageSide},
+};
 
 use super::{Cluster, Surroundings, connections::Connections, inspection::Inspection};
-use crate::{
-    scenario::broker_configs::controller_config,
-    scenario::{combined::Combined, file::Topology},
-    trace::{InputKind, world_event::WorldEvent},
-    world::{
-        NodeIndex, World,
-        network::{LinkFault, LinkFaultKind, MessageFault, MessageSide},
-    },
-};
 
 pub struct CombinedController {
     pub node: NodeId,

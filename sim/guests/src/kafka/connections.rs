@@ -25,6 +25,7 @@ use trial_model::{
 };
 use trial_programs::{Ending, Report, SocketId, Sockets};
 use trial_wire::Listener;
+use trial_world::network::{Arrival, MessageSide, Segment, StreamEnd, client_of};
 
 use super::{
     Shared, Surroundings,
@@ -32,10 +33,7 @@ use super::{
     login::{Login, with_real_credentials},
     tls::{Decrypted, HELLO, TlsSockets},
 };
-use crate::{
-    guests::programs::{address_of, ending_of, server_at},
-    world::network::{Arrival, MessageSide, Segment, StreamEnd, client_of},
-};
+use crate::programs::{address_of, ending_of, server_at};
 
 type Key = (NodeId, StreamEnd);
 

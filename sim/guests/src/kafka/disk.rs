@@ -14,20 +14,16 @@ use trial_model::{
     units::NodeId,
 };
 use trial_programs::{DiskFault as RealFault, Machine};
+use trial_scenario::damage::{Damage, DamagedFile};
+use trial_trace::world_event::WorldEvent;
+use trial_world::{
+    director::Control,
+    disk::{Damageable, DamagedLogs, DiskFault, FileDamage, OpKind, RotIn, damage_now, remove_unreadable},
+    network::FaultId,
+};
 
 use super::server::Plan;
-use crate::{
-    guests::programs::machine_fault,
-    scenario::damage::{Damage, DamagedFile},
-    trace::world_event::WorldEvent,
-    world::{
-        director::Control,
-        disk::{
-            Damageable, DamagedLogs, DiskFault, FileDamage, OpKind, RotIn, damage_now, remove_unreadable,
-        },
-        network::FaultId,
-    },
-};
+use crate::programs::machine_fault;
 
 pub struct Disks {
     node: NodeId,
@@ -48,7 +44,7 @@ impl Disks {
         trial_kafka::format(kafka, &plan.settings, 0, |it| machine.real_path(it))?;
         let [write, sync] = plan.slower.map(|it| it.as_nanos() as u64);
         // A family is always prepared for faults of disks. Each write would ask for its delay of zero.
-        if write + sync > 0 || crate::family::branch_time(plan.seed).is_none() {
+        if write + sync > 0 || trial_scenario::family::branch_time(plan.seed).is_none() {
             machine.disk.begin(u64::MAX, PathBuf::from("/"), RealFault::Slow { write, sync });
         }
         let directories =

@@ -11,11 +11,8 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
-
-use crate::{
-    scenario::{Scenario, kafka::PlannedStart},
-    world::network::client_of,
-};
+use trial_scenario::{Scenario, kafka::PlannedStart};
+use trial_world::network::client_of;
 
 /// When each client is to find its topic.
 pub struct FirstMetadata(BTreeMap<NodeId, Instant>);

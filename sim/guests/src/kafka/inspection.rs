@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use trial_judge::{
+    inspector::BETWEEN_LOOKS,
+    outside::{Exchange, Outside, ShownLog},
+};
 use trial_model::{
     config::{BrokerConfig, ControllerConfig},
     controller::ActiveController,
@@ -9,18 +13,14 @@ use trial_model::{
     time::{Instant, Now},
     units::{NodeId, NodeRole, Offset},
 };
+use trial_scenario::{
+    broker_configs::{broker_config, controller_config},
+    file::{Disk, Topology},
+};
+use trial_world::{NodeIndex, World};
 
 use super::Cluster;
-use crate::{
-    guests::judging::inspector_of,
-    judge::{
-        inspector::BETWEEN_LOOKS,
-        outside::{Exchange, Outside, ShownLog},
-    },
-    scenario::broker_configs::{broker_config, controller_config},
-    scenario::file::{Disk, Topology},
-    world::{NodeIndex, World},
-};
+use crate::judging::inspector_of;
 
 /// What the checks need to know of a server, besides what it shows.
 pub struct Inspection {

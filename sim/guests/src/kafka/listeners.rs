@@ -11,9 +11,9 @@ use trial_model::{
     security::{AuthSetup, ClientAuth, ListenerSecurity, Mechanism, ScramMechanism},
     units::{NodeId, NodeRole, UserName},
 };
+use trial_scenario::Scenario;
 use trial_secure::simulated::{self, password};
-
-use crate::{scenario::Scenario, world::auth_setup, world::director::workload::BuiltInClients};
+use trial_world::{auth_setup, director::workload::BuiltInClients};
 
 /// The super user that prepares and audits a run.
 pub const INTERNAL: &str = "trial-internal";

@@ -1,12 +1,10 @@
 //! The evidence that a run lacks because its Kafka does not print a line.
 
+use trial_judge::check::{Gap, Need};
 use trial_kafka::Subject;
+use trial_scenario::{Scenario, file::Actor};
 
 use super::setup;
-use crate::{
-    check::{Gap, Need},
-    scenario::{Scenario, file::Actor},
-};
 
 /// A gap for each line that a Kafka of the scenario lacks.
 pub fn missing_lines(scenario: &Scenario) -> Result<Vec<Gap>, String> {

@@ -29,6 +29,7 @@ mod missing_lines;
 
 use std::{collections::BTreeMap, path::Path};
 
+use trial_judge::check::Gap;
 use trial_kafka::{Installation, Witness};
 use trial_model::{
     config::Release,
@@ -38,6 +39,9 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 use trial_programs::{Machine, Stage, StageMachines};
+use trial_scenario::Scenario;
+use trial_trace::{InputKind, digest::Chain, world_event::Stop};
+use trial_world::{Guests, NodeIndex, World, director::Control, network::Network};
 
 use self::{
     combined::{main_slot, perform_roles, say_of_roles},
@@ -48,12 +52,6 @@ use super::{
     ProgramOutcome, WarmUpWorld,
     programs::Programs,
     visit::{ClockShift, Visited, Visitor},
-};
-use crate::{
-    check::Gap,
-    scenario::Scenario,
-    trace::{InputKind, digest::Chain, world_event::Stop},
-    world::{Guests, NodeIndex, World, director::Control, network::Network},
 };
 
 pub(super) struct Cluster {
@@ -79,7 +77,7 @@ struct Shared {
     /// The planned replicas of the topics that are created without an assignment.
     assignments: BTreeMap<String, Vec<Vec<u32>>>,
     installations: BTreeMap<Option<Release>, Installation>,
-    kafka: crate::scenario::kafka::Kafka,
+    kafka: trial_scenario::kafka::Kafka,
     listeners: Option<listeners::Listeners>,
     credentials: tls::ServerCredentials,
     /// The names of each built-in client: when it writes records or transactions, and otherwise.

@@ -11,11 +11,8 @@ use trial_model::{
     time::Instant,
     units::{LeaderEpoch, NodeRole},
 };
-
-use crate::{
-    scenario::{Scenario, file::Disk},
-    world::network::{Arrival, MessageSide, Segment},
-};
+use trial_scenario::{Scenario, file::Disk};
+use trial_world::network::{Arrival, MessageSide, Segment};
 
 /// A log is ready after at most so many mean flush times.
 const FLUSHES: u32 = 6;

@@ -10,11 +10,8 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
-
-use crate::{
-    scenario::Scenario,
-    world::network::{Arrival, MessageSide, Segment},
-};
+use trial_scenario::Scenario;
+use trial_world::network::{Arrival, MessageSide, Segment};
 
 /// Requests wait for a broker at most so long after its first request to a controller.
 const LONGEST_WAIT: Duration = Duration::from_secs(3);

@@ -21,6 +21,9 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 use trial_programs::{Exit, Machine, Report, Trouble};
+use trial_scenario::kafka::FirstElection;
+use trial_trace::world_event::WorldEvent;
+use trial_world::{director::Control, network::Arrival};
 
 use super::{
     Shared, Surroundings,
@@ -30,12 +33,7 @@ use super::{
     inspection::Inspection,
     new_topics::{POLL_INTERVAL, Readiness},
 };
-use crate::{
-    guests::{programs::address_of, visit::ClockShift},
-    scenario::kafka::FirstElection,
-    trace::world_event::WorldEvent,
-    world::{director::Control, network::Arrival},
-};
+use crate::{programs::address_of, visit::ClockShift};
 
 const SIGTERM: i32 = 15;
 /// Controllers start so long before a first election that is planned.

@@ -17,6 +17,11 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 use trial_programs::{Host, Stage};
+use trial_scenario::{
+    Scenario,
+    broker_configs::{broker_config, controller_config},
+    file::{Actor, Disk, Topology},
+};
 
 use super::{
     Cluster, Shared,
@@ -25,14 +30,7 @@ use super::{
     listeners::{INTERNAL, Listeners},
     server::{Plan, Server},
 };
-use crate::{
-    guests::programs::address_of,
-    scenario::broker_configs::{broker_config, controller_config},
-    scenario::{
-        Scenario,
-        file::{Actor, Disk, Topology},
-    },
-};
+use crate::programs::address_of;
 
 /// The topics of coordinators, each with the setting for its number of partitions.
 const COORDINATOR_TOPICS: [(&str, &str); 3] = [
@@ -185,7 +183,7 @@ pub fn cluster(
         clients,
     };
     // The start of a family must not depend on the faults of one run.
-    let is_in_family = crate::family::branch_time(seed).is_some();
+    let is_in_family = trial_scenario::family::branch_time(seed).is_some();
     let longer = |of: fn(&Disk) -> Duration| of(&topology.disk).saturating_sub(of(&Disk::default()));
     let combined = topology.combined_nodes();
     let server = |node: &NodeId| -> Result<Server, String> {

@@ -13,9 +13,9 @@ use trial_model::{
 };
 use trial_programs::{SocketId, Sockets};
 use trial_secure::tunnel::Tunnel;
+use trial_world::{NodeIndex, World};
 
 use super::Cluster;
-use crate::world::{NodeIndex, World};
 
 /// An empty frame. It stands for the ClientHello or the ServerHello.
 pub const HELLO: &[u8] = &[0; 4];

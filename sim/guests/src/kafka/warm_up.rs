@@ -1,11 +1,10 @@
 //! Gets each Kafka of a scenario, and runs it once, so that Java can keep the classes that servers load.
 
+use trial_scenario::{Scenario, kafka::Kafka};
+use trial_world::engine;
+
 use super::setup;
-use crate::{
-    guests::{Inputs, WarmUpWorld, finish},
-    scenario::{Scenario, kafka::Kafka},
-    world::engine,
-};
+use crate::{Inputs, WarmUpWorld, finish};
 
 /// Replication, a group of each kind and transactions, then orderly ends: a server's list of classes is kept when it ends.
 const SCENARIO: &str = r#"{

@@ -2,16 +2,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use trial_judge::wire::{RecordHash, WireFact};
 use trial_model::{
     event::Event,
     time::Instant,
     units::{NodeId, TopicId},
 };
-
-use crate::{
-    judge::wire::{RecordHash, WireFact},
-    trace::{is_conversation, names::RunNames},
-};
+use trial_trace::{is_conversation, names::RunNames};
 
 /// Events that follow each other within this time are one beat.
 const BEAT: Duration = Duration::from_millis(400);

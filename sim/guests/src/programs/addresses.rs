@@ -7,17 +7,14 @@ use std::{
 
 use trial_model::units::{NodeId, NodeRole};
 use trial_programs::Host;
-use trial_wire::{ClusterBook, Endpoint};
-
-use crate::{
-    scenario::broker_configs::broker_config,
-    scenario::{
-        Scenario,
-        file::{Topology, Verify},
-        services::BrokerListener,
-    },
-    trace::names::VERIFY,
+use trial_scenario::{
+    Scenario,
+    broker_configs::broker_config,
+    file::{Topology, Verify},
+    services::BrokerListener,
 };
+use trial_trace::names::VERIFY;
+use trial_wire::{ClusterBook, Endpoint};
 
 /// The port of every broker.
 pub const BROKER_PORT: u16 = 9092;

@@ -1,10 +1,11 @@
 //! Reads the lines that Antithesis' SDKs write to the file in `ANTITHESIS_SDK_LOCAL_OUTPUT`.
 
 use serde_json::Value;
+use trial_judge::check::Need;
 use trial_model::{event::Event, machine::Effects, printable::printable};
+use trial_scenario::words::shortened;
 
 use super::observer::Observer;
-use crate::{check::Need, words::shortened};
 
 /// The id of an assertion that the Go SDK makes about its own build. It says nothing about the program.
 const ABOUT_CGO: &str = "Go application under test compiled with CGO enabled";

@@ -5,9 +5,9 @@
 use std::net::SocketAddrV4;
 
 use trial_model::{event::Event, protocol::ApiKey};
+use trial_scenario::{file::Program, services::BrokerListener};
 
 use super::addresses::{Addresses, BROKER_PORT};
-use crate::scenario::{file::Program, services::BrokerListener};
 
 /// A client may send these to the address from which it starts. So may a script that waits for the brokers.
 const BEFORE_METADATA: [ApiKey; 4] =

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use trial_judge::wire::WireFact;
 use trial_model::{time::Instant, units::NodeId};
 use trial_programs::{SocketId, Sockets};
 
 use super::{guest::Guest, start_races::EXITS_WITHIN};
-use crate::judge::wire::WireFact;
 
 /// The end of a process reaches its peers within this time.
 const REACHES_PEERS: Duration = Duration::from_secs(2);

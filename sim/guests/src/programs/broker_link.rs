@@ -13,10 +13,12 @@ use trial_model::{
     time::Instant,
     units::{CorrelationId, NodeId, Principal},
 };
+use trial_trace::capture::Flow;
 use trial_wire::{
     Call, FetchSession, FrameError, Listener, ReceivedRequest, RequestReceiver, SIZE_BYTES,
     explain_unsupported_version, read_request, read_request_at, read_response, write_response,
 };
+use trial_world::index_of;
 
 use super::{
     Surroundings,
@@ -27,7 +29,6 @@ use super::{
     observer::{Asked, Observer},
     request_faults::Interference,
 };
-use crate::{trace::capture::Flow, world::index_of};
 
 /// `socket.request.max.bytes`.
 const LARGEST_REQUEST: usize = 100 << 20;

@@ -1,5 +1,6 @@
 //! One connection of a program, and the event of its end.
 
+use trial_judge::wire::WireFact;
 use trial_model::{
     event::{ConnectionFailure, Event},
     machine::DisconnectReason,
@@ -7,14 +8,11 @@ use trial_model::{
     units::NodeId,
 };
 use trial_programs::SocketId;
+use trial_trace::capture::{Captured, Flow, TcpContent};
 
 use super::{
     Surroundings, broker_link::BrokerLink, exchanges::capture, kafka_link::KafkaLink, observer::Observer,
     service_requests::Turn,
-};
-use crate::{
-    judge::wire::WireFact,
-    trace::capture::{Captured, Flow, TcpContent},
 };
 
 pub struct Connection {

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use trial_judge::wire::WireFact;
 use trial_model::{
     event::{ConnectionFailure, Event},
     machine::{Channel, DisconnectReason, Effects, Input, Outgoing},
@@ -13,6 +14,11 @@ use trial_model::{
     units::{NodeId, NodeRole},
 };
 use trial_programs::{Ending, Report, SocketId, Sockets};
+use trial_trace::{
+    capture::{Captured, Flow, TcpContent},
+    is_conversation,
+};
+use trial_world::network::{Arrival, Segment, StreamEnd, client_of};
 
 use super::{
     Surroundings,
@@ -28,14 +34,6 @@ use super::{
     observer::Observer,
     peer_faults::Peers,
     service_requests::Turn,
-};
-use crate::{
-    judge::wire::WireFact,
-    trace::{
-        capture::{Captured, Flow, TcpContent},
-        is_conversation,
-    },
-    world::network::{Arrival, Segment, StreamEnd, client_of},
 };
 
 pub struct Connections {

@@ -1,16 +1,16 @@
 //! Why a program never gets ready, and what its user should try.
 
+use trial_judge::{check::Label, programs::how_it_ends};
 use trial_model::{printable::printable, time::Instant};
+use trial_scenario::values::Span;
+use trial_trace::names::RunNames;
 
 use super::{
     guest::Guest,
     readiness::Readiness,
     stack::{awaited, blocks_others},
 };
-use crate::{
-    check::Label, guests::unready::UnreadyProgram, judge::programs::how_it_ends, scenario::values::Span,
-    trace::names::RunNames,
-};
+use crate::unready::UnreadyProgram;
 
 pub fn diagnose(
     now: Instant,
@@ -111,7 +111,7 @@ fn next_step(guest: &Guest, it: &Readiness, all: &[Guest]) -> String {
         Some(126 | 127) => "a command is missing or not executable: install it, or correct `run`",
         _ if let Some(step) = after_refused_connection(guest, it, all) => return step,
         _ if it.goes_outside => {
-            let stub = crate::scenario::file::Actor::stub_keys();
+            let stub = trial_scenario::file::Actor::stub_keys();
             return format!(
                 "if it needs that host, add it as a program or an {stub}, or give its name to a program with `hosts`"
             );

@@ -1,12 +1,12 @@
 //! The faults of a program's disk.
 
 use trial_programs::DiskFault as MachineFault;
-
-use super::Programs;
-use crate::world::{
+use trial_world::{
     director::Control,
     disk::{DiskFault, OpKind},
 };
+
+use super::Programs;
 
 /// A fault as a simulated machine has it. Bit rot needs to know the files.
 pub fn machine_fault(fault: DiskFault) -> Option<MachineFault> {

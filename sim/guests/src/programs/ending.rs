@@ -7,7 +7,11 @@
 
 use std::{sync::Arc, time::Duration};
 
+use trial_judge::{Judge, Recovery, untested::untested, wire::WireFact};
 use trial_model::time::Instant;
+use trial_scenario::Scenario;
+use trial_trace::names::VERIFY;
+use trial_world::{Life, World};
 
 use super::{
     Programs,
@@ -15,13 +19,7 @@ use super::{
     arrivals::{Arrivals, LONG_WAIT},
     guest::Guest,
 };
-use crate::{
-    guests::judging::{ask_judge, tell_judge},
-    judge::{Judge, Recovery, untested::untested, wire::WireFact},
-    scenario::Scenario,
-    trace::names::VERIFY,
-    world::{Life, World},
-};
+use crate::judging::{ask_judge, tell_judge};
 
 /// The programs are idle when they have done nothing new for this long, unless `verify` says otherwise.
 const QUIET: Duration = Duration::from_secs(10);

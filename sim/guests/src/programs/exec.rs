@@ -1,10 +1,10 @@
 //! A command beside a program, such as a probe. What it says to brokers is not the program's conversation.
 
+use trial_judge::wire::WireFact;
 use trial_model::{event::Event, machine::Effects, printable::printable};
 use trial_programs::{ExecId, SocketId, Sockets, Stage, Trouble};
 
 use super::{connections::Connections, guest::Guest};
-use crate::judge::wire::WireFact;
 
 impl Guest {
     /// A text with the values of its placeholders.

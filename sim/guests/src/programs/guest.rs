@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path, time::Duration};
 
+use trial_judge::wire::WireFact;
 use trial_model::{
     command::NodeCommand,
     event::{Event, HaltReason},
@@ -12,6 +13,15 @@ use trial_model::{
     units::NodeId,
 };
 use trial_programs::{Exit, Launch, Machine, Refusal, Report, Stage, Trouble};
+use trial_scenario::{
+    Scenario,
+    family::branch_time,
+    file::{Program, Verify},
+    supervision::StopSignal,
+    values::{Size, Span},
+};
+use trial_trace::names::VERIFY;
+use trial_world::network::Arrival;
 
 use super::{
     Surroundings,
@@ -25,19 +35,7 @@ use super::{
     recovery::{CrashLoop, Health, UsedTopics},
     restarts::Restarts,
 };
-use crate::{
-    family::branch_time,
-    guests::{hang::HangSymptom, visit::ClockShift},
-    judge::wire::WireFact,
-    scenario::{
-        Scenario,
-        file::{Program, Verify},
-        supervision::StopSignal,
-        values::{Size, Span},
-    },
-    trace::names::VERIFY,
-    world::network::Arrival,
-};
+use crate::{hang::HangSymptom, visit::ClockShift};
 
 /// The memory of a container with a limit is counted so long after a turn.
 const COUNT_MEMORY_AFTER: Duration = Duration::from_millis(500);

@@ -4,13 +4,11 @@ use std::time::Duration;
 
 use trial_model::{event::Event, protocol::ApiKey, time::Instant, units::NodeId};
 use trial_programs::SnapshotSink;
+use trial_trace::names::VERIFY;
+use trial_world::{TICK, World};
 
 use super::{Programs, Surroundings, guest::Guest};
-use crate::{
-    guests::hang::{Hang, HangSymptom},
-    trace::names::VERIFY,
-    world::{TICK, World},
-};
+use crate::hang::{Hang, HangSymptom};
 
 const SILENCE: Duration = Duration::from_secs(10);
 

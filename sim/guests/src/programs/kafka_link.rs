@@ -9,6 +9,7 @@ use trial_model::{
     time::Instant,
 };
 use trial_wire::{Listener, SIZE_BYTES};
+use trial_world::network::{MessageSide, Segment};
 
 use super::{
     Surroundings,
@@ -16,7 +17,6 @@ use super::{
     exchanges::Exchanges,
     observer::{Asked, Observer},
 };
-use crate::world::network::{MessageSide, Segment};
 
 pub struct KafkaLink {
     conversation: Conversation,

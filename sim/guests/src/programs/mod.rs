@@ -71,7 +71,21 @@ use trial_model::{
     units::NodeId,
 };
 use trial_programs::{Machine, Stage, StageMachines};
+use trial_scenario::{
+    Scenario,
+    file::{Actor, Verify},
+};
+use trial_trace::{
+    InputKind,
+    names::{RunNames, VERIFY},
+    world_event::Stop,
+};
 use trial_wire::ClusterBook;
+use trial_world::{
+    Guests, NodeIndex, NodeSecurity, Slot, TICK, World,
+    director::{Control, Recovery},
+    network::Network,
+};
 
 use self::{addresses::Addresses, ending::Ending, guest::Guest, services::Services};
 pub(super) use self::{
@@ -84,22 +98,6 @@ use super::{
     Inputs, ProgramOutcome, WarmUpWorld,
     judging::tell_judge,
     visit::{ClockShift, Visited, Visitor},
-};
-use crate::{
-    scenario::{
-        Scenario,
-        file::{Actor, Verify},
-    },
-    trace::{
-        InputKind,
-        names::{RunNames, VERIFY},
-        world_event::Stop,
-    },
-    world::{
-        Guests, NodeIndex, NodeSecurity, Slot, TICK, World,
-        director::{Control, Recovery},
-        network::Network,
-    },
 };
 
 pub(super) struct Programs {
@@ -171,7 +169,7 @@ pub fn add_programs(
     };
     stage.keeps_waiting = world.share_progress();
     stage.set_seed(seed);
-    crate::scenario::results::paths().for_each(|it| stage.hide(&it));
+    trial_scenario::results::paths().for_each(|it| stage.hide(&it));
     let of_workload =
         scenario.all_clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
             Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
@@ -183,7 +181,7 @@ pub fn add_programs(
         if nth >= program.count {
             (program.from, program.until) = Default::default();
         }
-        if crate::family::branch_time(seed).is_some() {
+        if trial_scenario::family::branch_time(seed).is_some() {
             classes::share_classes(&mut program, scenario, &mut stage, build)?;
         }
         if scenario.has_https() {

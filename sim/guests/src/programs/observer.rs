@@ -10,6 +10,12 @@ use std::{
 };
 
 use rustc_hash::FxBuildHasher;
+use trial_judge::{
+    history::NAMED,
+    journal::ProgramBatch,
+    needs::{Gap, Need},
+    wire::{ListedEnd, RecordHash, WireFact},
+};
 use trial_model::{
     client::NamedPartition,
     event::{Event, Payload, RecordTag},
@@ -23,17 +29,9 @@ use trial_model::{
     },
     units::{GroupId, Offset, ProducerEpoch, ProducerId, Sequence, TopicPartition, TransactionalId},
 };
+use trial_trace::names::RunNames;
 
 use super::exchanges::{ProgramExchanges, assignment, subscription};
-use crate::{
-    judge::{
-        history::NAMED,
-        journal::ProgramBatch,
-        needs::{Gap, Need},
-        wire::{ListedEnd, RecordHash, WireFact},
-    },
-    trace::names::RunNames,
-};
 
 /// `group.consumer.session.timeout.ms`, which a member of KIP-848 is not told.
 const MODERN_SESSION: Duration = Duration::from_secs(45);

@@ -2,25 +2,25 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
+use trial_judge::wire::WireFact;
 use trial_model::{machine::ConnectionId, time::Instant, units::NodeId};
 use trial_programs::{LookupFault, NameServer};
-
-use super::{Programs, guest::Guest};
-use crate::{
-    guests::{contacts::Contacts, judging::tell_judge},
-    judge::wire::WireFact,
-    scenario::faults::{
+use trial_scenario::{
+    faults::{
         break_connection::Breakage,
         dns_failure::{DnsError, NEGATIVE_TTL},
     },
-    trace::names::VERIFY,
     words::moment,
-    world::{
-        World,
-        director::stack_faults::{PeerFault, StackControl},
-        network::{FaultId, Network, StreamEnd},
-    },
 };
+use trial_trace::names::VERIFY;
+use trial_world::{
+    World,
+    director::stack_faults::{PeerFault, StackControl},
+    network::{FaultId, Network, StreamEnd},
+};
+
+use super::{Programs, guest::Guest};
+use crate::{contacts::Contacts, judging::tell_judge};
 
 /// How long a correct client may wait on a half-open connection. JoinGroup has `max.poll.interval.ms` and 5 s.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(310);

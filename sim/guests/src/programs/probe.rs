@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use trial_model::{event::Event, time::Instant};
 use trial_programs::{Ending, ExecId, ExecOutput, Exit, Report, SocketId, Stage};
+use trial_scenario::readiness::Ready;
 use trial_services::http::{Parser, Request, Url};
 
 use super::guest::Guest;
-use crate::scenario::readiness::Ready;
 
 const EVERY: Duration = Duration::from_millis(500);
 
@@ -192,7 +192,7 @@ fn result_of(output: &ExecOutput) -> Result<(), String> {
 
 fn with_last_line(what: String, output: &[u8]) -> String {
     match String::from_utf8_lossy(output).trim().lines().next_back() {
-        Some(line) => format!("{what}, {}", crate::words::shortened(line.trim(), 2000)),
+        Some(line) => format!("{what}, {}", trial_scenario::words::shortened(line.trim(), 2000)),
         None => what,
     }
 }

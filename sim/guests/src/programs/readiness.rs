@@ -9,9 +9,9 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
+use trial_scenario::file::Program;
 
 use super::{Surroundings, guest::Guest, probe::Probe};
-use crate::scenario::file::Program;
 
 pub struct Readiness {
     pub program: Program,

@@ -8,16 +8,16 @@ use trial_model::{
     time::Instant,
     units::{NodeId, ProducerEpoch, ProducerId},
 };
+use trial_scenario::{
+    faults::{FailRequest, kafka_errors},
+    words::moment,
+};
 use trial_wire::{
     Call, FetchSession, KafkaError, Refusal, RequestParts, SIZE_BYTES, read_response, refuse, write_response,
 };
+use trial_world::director::{Director, RequestFault};
 
 use super::{Programs, Surroundings, exchanges::has_error, guest::Guest};
-use crate::{
-    scenario::faults::{FailRequest, kafka_errors},
-    words::moment,
-    world::director::{Director, RequestFault},
-};
 
 /// How long the batches behind a rejected first batch get its error, unless that batch comes again.
 const BEHIND_FIRST_BATCH: Duration = Duration::from_secs(5);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::scenario::supervision::RestartPolicy;
+use trial_scenario::supervision::RestartPolicy;
 
 const FIRST_WAIT: Duration = Duration::from_millis(100);
 const LONGEST_WAIT: Duration = Duration::from_secs(60);

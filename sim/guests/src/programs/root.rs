@@ -3,12 +3,10 @@
 use trial_image::Image;
 use trial_model::units::NodeId;
 use trial_programs::{Container, Volume, VolumeSource};
+use trial_scenario::{Scenario, containers::VolumeEntry, file::Program};
+use trial_trace::names::VERIFY;
 
 use super::{keys, services::https};
-use crate::{
-    scenario::{Scenario, containers::VolumeEntry, file::Program},
-    trace::names::VERIFY,
-};
 
 pub fn container(node: NodeId, program: &Program, scenario: &Scenario) -> Container {
     let open =

@@ -6,16 +6,14 @@ use trial_model::{
     machine::{Channel, ConnectionId},
     units::NodeId,
 };
+use trial_scenario::faults::break_connection::Breakage;
+use trial_world::{director::stack_faults::PeerFault, network::FaultId};
 
 use super::{
     Surroundings,
     peer_faults::{ActiveFault, Peers},
 };
-use crate::{
-    guests::contacts::find_text,
-    scenario::faults::break_connection::Breakage,
-    world::{director::stack_faults::PeerFault, network::FaultId},
-};
+use crate::contacts::find_text;
 
 /// Whose turn it is on a connection, and what faults have done to it.
 #[derive(Default)]

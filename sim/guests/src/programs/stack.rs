@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use trial_model::time::Instant;
+use trial_scenario::{
+    readiness::{Ready, StartCondition},
+    words::moment,
+};
+use trial_world::{World, director::LOOK_EVERY};
 
 use super::{
     Programs, diagnosis::diagnose, guest::Guest, readiness::Readiness, recovery::Health,
     start_races::next_retry,
-};
-use crate::{
-    scenario::readiness::{Ready, StartCondition},
-    words::moment,
-    world::{World, director::LOOK_EVERY},
 };
 
 /// If a program has no probe, all must stay ready for this long. It may be about to exit, because it has tried its

@@ -4,16 +4,14 @@ use std::time::Duration;
 
 use trial_model::units::NodeId;
 use trial_programs::{SnapshotSink, StallFault, Stalls};
+use trial_scenario::faults::preempt::{Preempt, StallPoint};
+use trial_trace::names::RunNames;
+use trial_world::{World, network::FaultId};
 
 use super::{Programs, guest::Guest};
 use crate::{
-    guests::{
-        ProgramOutcome,
-        stall::{Stall, ThreadUsage},
-    },
-    scenario::faults::preempt::{Preempt, StallPoint},
-    trace::names::RunNames,
-    world::{World, network::FaultId},
+    ProgramOutcome,
+    stall::{Stall, ThreadUsage},
 };
 
 impl Guest {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use trial_judge::wire::{ExitFacts, WireFact};
 use trial_model::{time::Instant, units::NodeId};
 
 use super::{
@@ -9,7 +10,6 @@ use super::{
     readiness::Readiness,
     stack::{STEADY, awaited},
 };
-use crate::judge::wire::{ExitFacts, WireFact};
 
 /// A program may take so long from an error to its exit.
 pub(super) const EXITS_WITHIN: Duration = Duration::from_secs(5);

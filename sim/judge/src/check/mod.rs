@@ -31,11 +31,13 @@ use trial_model::{event::EventNames, time::Instant, units::NodeId};
 
 pub use self::mirror::mirror_keeps_up;
 // A check names another one without its folder: each folder imports all of these.
+use trial_scenario::file::{Coordination, Topology};
+
 use self::{
     admin::*, broker::*, client::*, consumer::*, controller::*, group::*, log::*, mirror::*, node::*,
     partition::*, producer::*, program::*, quorum::*, security::*, share::*, transaction::*, zookeeper::*,
 };
-pub use crate::judge::{
+pub use crate::{
     Judge,
     evidence::{Cited, Evidence, Wait},
     findings::Finding,
@@ -52,12 +54,9 @@ pub use crate::judge::{
     },
 };
 use crate::{
-    judge::{
-        findings::declare,
-        require::{self, REQUIREMENTS},
-        scene::{Check, Declared, Inspect, Watch},
-    },
-    scenario::file::{Coordination, Topology},
+    findings::declare,
+    require::{self, REQUIREMENTS},
+    scene::{Check, Declared, Inspect, Watch},
 };
 
 impl Judge {

@@ -13,7 +13,7 @@ use trial_model::{
 };
 
 use super::rule::is_commit;
-use crate::judge::ledger::{Ledger, Reader};
+use crate::ledger::{Ledger, Reader};
 
 #[derive(Default)]
 pub struct Commits(BTreeMap<GroupId, BTreeMap<NamedPartition, Vec<CommitRequest>>>);

@@ -7,7 +7,7 @@ use trial_model::{
     units::{NodeId, Offset},
 };
 
-use crate::judge::{
+use crate::{
     findings::Finding,
     found::{Label, Violation},
 };

@@ -31,6 +31,7 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId, NodeRole, TopicPartition},
 };
+use trial_trace::{names::VERIFY, world_event::WorldEvent};
 
 use self::{
     commits::Commits,
@@ -41,7 +42,6 @@ use self::{
 };
 pub use self::{finding::ClientFinding, settings::ClientSettings};
 use super::{require::CLIENT_RULES, scene::Scene};
-use crate::trace::{names::VERIFY, world_event::WorldEvent};
 
 const TICK: Duration = Duration::from_millis(500);
 

@@ -8,16 +8,14 @@ use trial_model::{
     event::{ConnectionFailure, Event, Exchange},
     protocol::ApiKey,
 };
+use trial_scenario::words::{grouped, moment};
 
 use super::{
     ClientFinding,
     retries::{AT_ONCE, Retries, Subject, Target},
     rule::{Check, Context, Disconnect, Observation, Setback, Streak, span},
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::{grouped, moment},
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_busy_retries);

@@ -7,16 +7,14 @@ use trial_model::{
     time::Instant,
     units::GroupId,
 };
+use trial_scenario::words::moment;
 
 use super::{
     ClientFinding,
     process::Membership,
     rule::{Check, Context, Observation, Setback, span},
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::moment,
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_missed_heartbeats);

@@ -10,15 +10,13 @@ use trial_model::{
     protocol::{ApiKey, ErrorCode, NamedPartition},
     units::{Offset, Sequence, TopicPartition},
 };
+use trial_scenario::words::moment;
 
 use super::{
     ClientFinding,
     rule::{Check, Context, Observation, RequestRef, partition_named},
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::moment,
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_sequence_reuse);

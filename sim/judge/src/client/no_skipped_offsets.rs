@@ -10,16 +10,14 @@ use trial_model::{
     protocol::{ApiKey, ErrorCode, NamedPartition},
     units::{Offset, TopicPartition},
 };
+use trial_scenario::words::moment;
 
 use super::{
     ClientFinding,
     process::has_closed,
     rule::{Check, Context, Observation, Setback, first_record, first_unfetched, partition_named},
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::moment,
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_skipped_offsets);

@@ -12,16 +12,14 @@ use trial_model::{
     transaction::{self, TRANSACTIONS_TOPIC},
     units::{GroupId, NodeId, TransactionalId},
 };
+use trial_scenario::words::{grouped, moment};
 
 use super::{
     ClientFinding,
     process::has_closed,
     rule::{Check, Context, Observation, RequestRef, Setback, Streak, live_leader, partition_named, span},
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::{grouped, moment},
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_stale_brokers);

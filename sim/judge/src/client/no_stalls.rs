@@ -14,6 +14,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset},
 };
+use trial_scenario::words::{grouped, moment, records};
 
 use super::{
     ClientFinding,
@@ -24,10 +25,7 @@ use super::{
         partition_named, span,
     },
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::{grouped, moment, records},
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_stalls);

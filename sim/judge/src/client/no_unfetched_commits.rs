@@ -3,15 +3,13 @@
 //! A tool that sets the offsets of a group fetches nothing. A consumer may commit an offset that a broker has given it.
 
 use trial_model::{event::Exchange, protocol::NamedPartition, units::Offset};
+use trial_scenario::words::moment;
 
 use super::{
     ClientFinding,
     rule::{Check, Context, Observation, first_record, first_unfetched, is_commit, partition_named},
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::moment,
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_unfetched_commits);

@@ -11,16 +11,14 @@ use trial_model::{
     time::Instant,
     units::{GroupId, Offset},
 };
+use trial_scenario::words::moment;
 
 use super::{
     ClientFinding,
     process::Membership,
     rule::{Check, Context, Observation, is_commit, name_of, partition_named},
 };
-use crate::{
-    judge::{findings::declare, found::Label, scene::Scene},
-    words::moment,
-};
+use crate::{findings::declare, found::Label, scene::Scene};
 
 declare! {
     requirement(no_zombie_commits);

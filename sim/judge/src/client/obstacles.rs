@@ -10,18 +10,16 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet},
 };
+use trial_trace::{
+    names::VERIFY,
+    world_event::{Phase, WorldEvent},
+};
 
 use super::{
     process::{ClientProcess, is_rebalance},
     rule::{Context, live_leader},
 };
-use crate::{
-    judge::{scene::Scene, state::Partition},
-    trace::{
-        names::VERIFY,
-        world_event::{Phase, WorldEvent},
-    },
-};
+use crate::{scene::Scene, state::Partition};
 
 /// A client may be blocked by a request of this age. The end is librdkafka's `socket.timeout.ms`, twice that of Java.
 const BLOCKING: std::ops::Range<Duration> = Duration::from_secs(2)..Duration::from_secs(60);

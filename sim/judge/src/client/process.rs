@@ -15,7 +15,7 @@ use trial_model::{
 };
 
 use super::rule::{Observation, RequestRef, Setback, Streak, is_commit};
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 #[derive(Default)]
 pub(super) struct ClientProcess {

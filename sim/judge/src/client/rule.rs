@@ -8,15 +8,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset},
 };
+use trial_scenario::words::{brief, moment};
 
 use super::{ClientFinding, obstacles::Obstacles, process::ClientProcess};
-pub(super) use crate::judge::scene::Check;
+pub(super) use crate::scene::Check;
 use crate::{
-    judge::{
-        scene::{CheckInfo, Scene},
-        state::Partition,
-    },
-    words::{brief, moment},
+    scene::{CheckInfo, Scene},
+    state::Partition,
 };
 
 #[derive(Clone, Copy)]

@@ -7,7 +7,7 @@ use std::{
 
 use trial_model::{event::Exchange, protocol::ApiKey, units::NodeId};
 
-use crate::judge::setup::JudgeSetup;
+use crate::setup::JudgeSetup;
 
 /// For each program, the values of each config by its name in Java. Several clients of a program may differ.
 pub type ClientSettings = BTreeMap<String, BTreeMap<String, BTreeSet<String>>>;

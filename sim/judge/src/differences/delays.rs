@@ -7,14 +7,12 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_scenario::{Scenario, broker_configs::broker_config};
 
 use crate::{
-    judge::{
-        require::Delay,
-        scene::Scene,
-        state::{Cluster, Lookup},
-    },
-    scenario::{Scenario, broker_configs::broker_config},
+    require::Delay,
+    scene::Scene,
+    state::{Cluster, Lookup},
 };
 
 /// Records that a leader with followers has appended.

@@ -3,7 +3,7 @@
 use trial_model::{config::AutoOffsetReset, units::GroupId};
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "added_partitions",
@@ -33,7 +33,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::units::TopicPartition;
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_a_partition_that_is_younger_than_the_group_must_be_read_from_its_start() {

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found,
     scene::Scene,
     setup::JudgeSetup,
@@ -83,9 +83,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::{Event, PartitionState};
+    use trial_trace::world_event::Stop;
 
-    use crate::judge::testing::*;
-    use crate::trace::world_event::Stop;
+    use crate::testing::*;
 
     /// Brokers 1 and 3 commit a record. Then broker 3 is removed, and broker 1 loses the record.
     #[test]

@@ -3,8 +3,10 @@
 use trial_model::units::{LeaderEpoch, Offset};
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
-use crate::judge::state::{LeaderElection, Partition};
+use crate::{
+    scene::Scene,
+    state::{LeaderElection, Partition},
+};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "close_elections",
@@ -39,7 +41,7 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Broker 2 begins to lead after the next election. Broker 1 follows it, and has not heard of that election either.
     #[test]

@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     history::SentRecord,
     scene::Scene,
     setup::JudgeSetup,
@@ -164,15 +164,14 @@ mod tests {
         protocol::ErrorCode,
         units::LeaderEpoch,
     };
+    use trial_scenario::damage::Damage;
+    use trial_trace::{
+        stored::DamageDone,
+        world_event::{Phase, WorldEvent},
+    };
 
     use super::{Acks, Offset};
-    use crate::{
-        check::WorkResult,
-        judge::testing::*,
-        scenario::damage::Damage,
-        trace::stored::DamageDone,
-        trace::world_event::{Phase, WorldEvent},
-    };
+    use crate::{check::WorkResult, testing::*};
 
     /// The record @1 is missing on a broker. The consumer reads the records around it.
     #[test]

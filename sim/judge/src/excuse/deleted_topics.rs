@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     history::{SendOutcome, SentRecord, SettleProgress},
     scene::Scene,
     setup::JudgeSetup,
@@ -94,8 +94,9 @@ mod tests {
         protocol::ErrorCode,
         units::{NodeId, Offset},
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_member_whose_commit_waits_for_a_deleted_topic_is_excused() {

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::{Found, Violation},
     scene::{Kind, ReliesOn, Scene},
     setup::JudgeSetup,
@@ -135,7 +135,7 @@ impl ExcuseState for EarlyCommits {
 #[cfg(test)]
 mod tests {
     use super::{MetadataScope::*, Violation};
-    use crate::judge::{
+    use crate::{
         findings::Finding,
         testing::{G, P},
     };

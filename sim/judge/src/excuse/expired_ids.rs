@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found, scene::Scene, setup::JudgeSetup, state::CoordinatedTransaction,
     transactions::TransactionOutcome,
 };
@@ -94,7 +94,7 @@ mod tests {
         },
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_a_later_coordinator_forgets_an_idle_id_without_a_report() {

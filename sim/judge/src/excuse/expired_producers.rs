@@ -1,7 +1,7 @@
 //! A producer expires while a request of it is on its way.
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     history::{SendOutcome, SentRecord},
     scene::Scene,
     state::Partition,
@@ -35,7 +35,7 @@ mod tests {
 
     use trial_model::{event::Event, protocol::ErrorCode};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// A record is sent twice, and read twice a minute after its acknowledgement.
     #[test]

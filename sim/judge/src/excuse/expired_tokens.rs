@@ -7,16 +7,14 @@ use trial_model::{
     security::{AuthFailure, AuthSetup, ListenerSecurity, Mechanism},
     units::{NodeId, NodeRole},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::{
     check::CheckInfo,
-    judge::{
-        scene::{Scene, is_led},
-        setup::JudgeSetup,
-        state::Partition,
-    },
-    trace::world_event::WorldEvent,
+    scene::{Scene, is_led},
+    setup::JudgeSetup,
+    state::Partition,
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -157,9 +155,10 @@ mod tests {
         event::Event,
         units::{LeaderEpoch, Offset},
     };
+    use trial_trace::world_event::WorldEvent;
 
     use super::{AuthSetup, ListenerSecurity, Mechanism};
-    use crate::{judge::testing::*, trace::world_event::WorldEvent};
+    use crate::testing::*;
 
     /// Broker 1 leads. A token has at least 2 s left.
     #[test]

@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Partition};
+use crate::{scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "failed_followers",

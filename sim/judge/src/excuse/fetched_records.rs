@@ -3,7 +3,7 @@
 use trial_model::units::{Offset, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "fetched_records",
@@ -68,7 +68,7 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The consumer has fetched @1 before the election, and reads it afterwards.
     #[test]

@@ -8,9 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka, late_batches::LateBatches};
-use crate::judge::{
-    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_batches",
@@ -72,7 +70,7 @@ mod tests {
         },
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_retry_may_be_out_of_order_only_at_a_leader_that_has_started_again() {

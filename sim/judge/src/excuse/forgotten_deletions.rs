@@ -3,7 +3,7 @@
 use trial_model::units::{Offset, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Partition};
+use crate::{scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_deletions",
@@ -48,7 +48,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::protocol::transactions::TransactionState::Ongoing;
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The first two records are deleted. The first belongs to `producer`, and producer 7 has an open transaction.
     #[test]

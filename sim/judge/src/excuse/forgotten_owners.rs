@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{scene::Scene, setup::JudgeSetup, state::groups::OwnedPartitions};
+use crate::{scene::Scene, setup::JudgeSetup, state::groups::OwnedPartitions};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_owners",
@@ -80,7 +80,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::{event::GroupState::*, units::NodeId};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_downgrade_forgets_only_what_a_member_has_not_reconciled() {

@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka, missing_snapshots::MissingSnapshots};
-use crate::judge::{
+use crate::{
     found::Found,
     history::{SendOutcome, SentRecord},
     scene::Scene,
@@ -133,7 +133,7 @@ mod tests {
         units::Offset,
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// A request that the producer gave up arrives at a broker whose log started anew behind the producer's records.
     #[test]

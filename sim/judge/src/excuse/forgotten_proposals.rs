@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::{Excuse, KafkaBug, OnKafka};
-use crate::judge::{findings::Finding, scene::Scene, state::Partition};
+use crate::{findings::Finding, scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_proposals",
@@ -47,7 +47,7 @@ mod tests {
         units::{LeaderEpoch, PartitionEpoch},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Broker 1 has the ISR {1, 3}, and forgets that it has proposed broker 2.
     fn forgetful(check: &'static str) -> Bench {

@@ -1,7 +1,7 @@
 //! A coordinator loads a downgraded group before its members have joined again.
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::groups::Group};
+use crate::{scene::Scene, state::groups::Group};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_rebalances",
@@ -23,8 +23,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::GroupState::{PreparingRebalance, Stable};
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn only_the_generation_of_a_downgrade_may_leave_a_partition_out() {

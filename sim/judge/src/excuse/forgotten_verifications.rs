@@ -8,9 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
-    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "forgotten_verifications",
@@ -68,7 +66,7 @@ mod tests {
         },
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_a_leader_with_a_new_log_may_refuse_a_verified_batch() {

@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Partition};
+use crate::{scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "former_epochs",
@@ -32,8 +32,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::{event::Event, units::LeaderEpoch};
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_consumer_that_waits_for_an_epoch_of_a_deleted_topic_is_excused() {

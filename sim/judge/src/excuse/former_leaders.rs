@@ -3,8 +3,7 @@
 use trial_model::units::{NodeId, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
-use crate::judge::state::Partition;
+use crate::{scene::Scene, state::Partition};
 use trial_model::units::LeaderEpoch;
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -44,7 +43,7 @@ mod tests {
     use trial_model::protocol::transactions::TransactionState;
     use trial_model::{event::Event, protocol::transactions::TransactionResult::Commit, units::LeaderEpoch};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The former leader has not heard of the unclean election.
     #[test]

@@ -5,13 +5,11 @@ use trial_model::{
     event::{BrokerState, Event, EventKind},
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
+use trial_scenario::damage::Damage;
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::{
-    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup},
-    scenario::damage::Damage,
-    trace::world_event::WorldEvent,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "former_log_starts",
@@ -82,9 +80,10 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::disk::FileName;
+    use trial_trace::{stored::DamageDone, world_event::Stop};
 
     use super::*;
-    use crate::{judge::testing::*, trace::stored::DamageDone, trace::world_event::Stop};
+    use crate::testing::*;
 
     /// Broker 2 loses power and recovers an empty log.
     fn recovers_empty(bench: &mut Bench, at: u64) {

@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "former_processes",
@@ -28,12 +28,9 @@ mod tests {
         ErrorCode::{OutOfOrderSequenceNumber, ProducerFenced},
         transactions::TransactionState::Empty,
     };
+    use trial_trace::world_event::{Phase, Stop};
 
-    use crate::{
-        check::WorkResult,
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::{check::WorkResult, testing::*};
 
     /// The application takes `PRODUCER_FENCED` for the end of its work. No other client has the transactional id.
     #[test]

@@ -3,7 +3,7 @@
 use trial_model::units::{BrokerEpoch, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Broker};
+use crate::{scene::Scene, state::Broker};
 use trial_model::units::NodeId;
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -54,8 +54,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::Event;
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_group_may_wait_only_while_its_log_waits_for_a_broker_that_is_shut_out() {

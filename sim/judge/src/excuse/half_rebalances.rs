@@ -7,16 +7,14 @@ use trial_model::{
     time::Instant,
     units::{GroupId, MemberId, NodeId, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::{
-    judge::{
-        found::Found,
-        scene::Scene,
-        setup::JudgeSetup,
-        state::groups::{Group, OwnedPartitions},
-    },
-    trace::world_event::WorldEvent,
+    found::Found,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::groups::{Group, OwnedPartitions},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -135,8 +133,9 @@ mod tests {
         event::{Event, GroupState},
         units::GroupId,
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_partition_waits_if_its_former_owner_does_not_join_again() {

@@ -6,7 +6,7 @@
 use std::cell::Cell;
 
 use super::{EXCUSES, Excuse, UNEXCUSED_LOSS};
-use crate::judge::{found::Violation, scene::Scene};
+use crate::{found::Violation, scene::Scene};
 
 /// One question of the judge.
 #[derive(Default)]

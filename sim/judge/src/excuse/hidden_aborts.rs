@@ -15,7 +15,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     history::SentRecord,
     scene::Scene,
     setup::JudgeSetup,
@@ -269,7 +269,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Broker 2 copies a log. `a` and `b` begin a transaction of that producer, `A` aborts it, `C` commits that of `a`,
     /// `.` is another record, and a space ends a fetch. Returns what is hidden when `server` serves the log up to `end`.

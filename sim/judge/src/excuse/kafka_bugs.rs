@@ -2,7 +2,7 @@
 
 use trial_model::units::{Offset, TopicPartition};
 
-use crate::judge::{findings::Finding, scene::Scene};
+use crate::{findings::Finding, scene::Scene};
 
 /// A promise that Kafka has broken in one partition.
 pub(crate) struct KafkaBug {

@@ -8,9 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
-    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_batches",
@@ -84,7 +82,7 @@ mod tests {
         protocol::transactions::{TransactionResult::Commit, TransactionState::Ongoing},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Its sequence then counts as the lowest one of the present transaction, if both have the same epoch.
     #[test]

@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found,
     scene::Scene,
     setup::JudgeSetup,
@@ -79,8 +79,9 @@ mod tests {
             transactions::{TransactionResult::Abort, TransactionState::*},
         },
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{check::WorkResult, judge::testing::*, trace::world_event::Phase};
+    use crate::{check::WorkResult, testing::*};
 
     /// The coordinator still writes the markers of the transaction before.
     #[test]

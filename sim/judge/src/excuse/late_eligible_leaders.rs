@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
-use crate::judge::{findings::Finding, found::Found, scene::Scene, setup::JudgeSetup, state::Partition};
+use crate::{findings::Finding, found::Found, scene::Scene, setup::JudgeSetup, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_eligible_leaders",
@@ -63,7 +63,7 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_a_partition_that_had_no_leader_before_is_given_up() {

@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     history::{History, SendOutcome},
     scene::Scene,
     setup::JudgeSetup,
@@ -127,7 +127,7 @@ mod tests {
     use trial_model::protocol::transactions::TransactionResult::{Abort, Commit};
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Transactions follow `old` rules. The scenario promises committed reads to consumer C1.
     fn bench(check: &'static str, old: bool) -> Bench {

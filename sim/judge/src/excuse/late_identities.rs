@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     state::{CoordinatedTransaction, Partition},
 };
@@ -72,8 +72,9 @@ mod tests {
             TransactionState::{Empty, Ongoing, PrepareAbort},
         },
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{check::WorkResult, judge::testing::*, trace::world_event::Phase};
+    use crate::{check::WorkResult, testing::*};
 
     #[test]
     fn a_producer_may_be_fenced_by_its_own_late_request() {

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     setup::JudgeSetup,
     state::{Lookup, shares::SharedLog},
@@ -67,7 +67,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::{event::Event, units::Offset};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_a_call_that_was_begun_before_the_first_use_may_replace_a_state() {

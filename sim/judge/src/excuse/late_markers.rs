@@ -8,9 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
-    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_markers",
@@ -72,7 +70,7 @@ mod tests {
     use trial_model::protocol::ErrorCode::{InvalidTxnState, ProducerFenced};
     use trial_model::protocol::transactions::{TransactionResult::Abort, TransactionState::Ongoing};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The marker ends the leader's permission for the first batch. One with the present epoch belongs to the
     /// transaction before, whose end the leader expects.

@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{history::SentRecord, scene::Scene, setup::JudgeSetup};
+use crate::{history::SentRecord, scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "late_metadata",
@@ -107,9 +107,10 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::units::{BrokerEpoch, LeaderEpoch};
+    use trial_trace::world_event::Phase;
 
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_consumer_may_stand_still_only_after_late_metadata() {

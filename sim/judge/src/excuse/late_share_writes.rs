@@ -3,7 +3,7 @@
 //! Of two states of a record, it keeps the one with the higher count of deliveries, also if the other one is final.
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     state::shares::{ShareLeader, SharedRecord},
 };
@@ -48,7 +48,7 @@ mod tests {
         units::{NodeId, Offset},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn batch(last: u64, state: RecordState) -> StateBatch {
         StateBatch { first: Offset(0), last: Offset(last), state, deliveries: 1 }

@@ -4,7 +4,7 @@ use super::{
     Excuse, OnKafka, damaged_files, forgotten_proposals, lost_replicas, old_positions, raised_min_insync,
     removed_replicas, unclean_elections,
 };
-use crate::judge::{
+use crate::{
     scene::Scene,
     state::{CommittedLoss, Partition},
 };
@@ -64,7 +64,7 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The leader of epoch 2 lacks a committed record, and its producer sends it again.
     #[test]

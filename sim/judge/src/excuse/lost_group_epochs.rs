@@ -1,7 +1,7 @@
 //! The log of a group coordinator loses the epoch of a KIP-848 group.
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::groups::Group};
+use crate::{scene::Scene, state::groups::Group};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_group_epochs",
@@ -25,8 +25,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::GroupState;
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     /// The member has an assignment of epoch 7.
     #[test]

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Excuse, OnKafka};
-use crate::judge::{findings::Finding, found::Violation, scene::Scene};
+use crate::{findings::Finding, found::Violation, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_group_state",
@@ -51,7 +51,7 @@ mod tests {
         units::LeaderEpoch,
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_group_whose_log_is_gone_may_go_back_to_an_old_generation() {

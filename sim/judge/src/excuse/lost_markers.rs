@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Partition};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_markers",
@@ -73,8 +73,9 @@ mod tests {
             TransactionState::{self, Ongoing},
         },
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     /// Broker 3 was away while the marker @1 was compacted.
     #[test]

@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lost_places",
@@ -44,8 +44,9 @@ mod tests {
         protocol::ErrorCode,
         units::{NodeId, Offset},
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     /// A topic was created anew. Only `transaction.version` 2 lets the producer begin anew, too.
     #[test]

@@ -1,7 +1,7 @@
 //! More disks lose data than `min.insync.replicas` protects from.
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     JudgeSetup,
     scene::Scene,
     state::{LossyReplicas, Partition},
@@ -49,8 +49,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::{BrokerState, Event, HaltReason};
+    use trial_trace::world_event::Stop;
 
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     /// A record is committed on all three brokers. Then the brokers in `dead` crash, and those in `back` restart.
     /// Broker 2 has lost the record, is elected and leads.

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     setup::JudgeSetup,
     state::{Lookup, shares::SharedLog},
@@ -57,7 +57,7 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use super::SHARE_STATE_TOPIC;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_group_whose_state_is_gone_may_begin_again() {

@@ -3,7 +3,7 @@
 use trial_model::transaction::TRANSACTIONS_TOPIC;
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Partition};
+use crate::{scene::Scene, state::Partition};
 use trial_model::units::TransactionalId;
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -39,7 +39,7 @@ mod tests {
     use trial_model::protocol::transactions::TransactionState::Empty;
 
     use super::TRANSACTIONS_TOPIC;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_coordinator_whose_log_is_gone_may_go_back_to_an_old_epoch() {

@@ -7,9 +7,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
-    found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "lowered_version",
@@ -58,7 +56,7 @@ mod tests {
         protocol::transactions::{TransactionResult::Abort, TransactionState::Ongoing, TransactionVersion},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The transaction began with the rules of version 2.
     #[test]

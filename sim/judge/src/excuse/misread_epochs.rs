@@ -6,16 +6,14 @@ use trial_model::{
     protocol::ErrorCode,
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_scenario::damage::Damage;
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::{
-    judge::{
-        scene::Scene,
-        setup::JudgeSetup,
-        state::{Lookup, Partition},
-    },
-    scenario::damage::Damage,
-    trace::world_event::WorldEvent,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -133,14 +131,14 @@ mod tests {
         event::Event,
         units::{LeaderEpoch, Offset},
     };
+    use trial_scenario::damage::Damage;
+    use trial_trace::{
+        stored::DamageDone,
+        world_event::{Phase, WorldEvent},
+    };
 
     use super::*;
-    use crate::{
-        judge::testing::*,
-        scenario::damage::Damage,
-        trace::stored::DamageDone,
-        trace::world_event::{Phase, WorldEvent},
-    };
+    use crate::testing::*;
 
     fn damaged(broker: u32, damage: Damage) -> WorldEvent {
         let hit = Some((FileName::of_log(P, FileKind::LeaderEpochs), 9));

@@ -8,17 +8,15 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_scenario::damage::Damage;
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
 use crate::{
-    judge::{
-        found::Found,
-        scene::Scene,
-        setup::JudgeSetup,
-        state::{Lookup, Partition},
-    },
-    scenario::damage::Damage,
-    trace::world_event::WorldEvent,
+    found::Found,
+    scene::Scene,
+    setup::JudgeSetup,
+    state::{Lookup, Partition},
 };
 
 pub(super) const EXCUSE: Excuse = Excuse {
@@ -81,11 +79,10 @@ mod tests {
         event::Event,
         units::Offset,
     };
+    use trial_scenario::damage::Damage;
+    use trial_trace::{stored::DamageDone, world_event::WorldEvent};
 
-    use crate::{
-        judge::testing::*, scenario::damage::Damage, trace::stored::DamageDone,
-        trace::world_event::WorldEvent,
-    };
+    use crate::testing::*;
 
     /// A broker that finds a damaged snapshot, or that has crashed, reads its segments. Nor does it miss an old snapshot.
     #[test]

@@ -147,7 +147,7 @@ pub enum OnKafka {
 impl fmt::Display for OnKafka {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            OnKafka::Seen(_) => write!(f, "seen on Kafka {}", crate::scenario::file::Kafka::MODELLED),
+            OnKafka::Seen(_) => write!(f, "seen on Kafka {}", trial_scenario::file::Kafka::MODELLED),
             OnKafka::NotConfirmed(_) => f.write_str("not confirmed"),
         }
     }

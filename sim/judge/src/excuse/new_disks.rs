@@ -1,7 +1,7 @@
 //! A broker with a new disk is unfenced before it has assigned its replicas to that disk.
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "new_disks",

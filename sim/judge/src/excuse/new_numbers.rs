@@ -9,12 +9,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_scenario::words::grouped;
 
 use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
-use crate::{
-    judge::{evidence::Cited, findings::Finding, history::SentRecord, scene::Scene, setup::JudgeSetup},
-    words::grouped,
-};
+use crate::{evidence::Cited, findings::Finding, history::SentRecord, scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "new_numbers",
@@ -177,7 +175,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Records 0 and 1 are sent. Those in `renumbered` get new numbers, which begin at `first`. Then `log` is read.
     fn fired(check: &'static str, renumbered: &[u64], first: u64, log: &[u64]) -> u64 {

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{scene::Scene, setup::JudgeSetup};
+use crate::{scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "old_changelog_ends",
@@ -79,8 +79,9 @@ mod tests {
         protocol::transactions::TransactionResult::{self, Commit},
         units::{NodeId, Offset},
     };
+    use trial_trace::world_event::Stop;
 
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     /// `c1` is the processor. It counts the record at `offset` in transaction number `nth`, which ends with `result`.
     fn counts(bench: &mut Bench, nth: u64, offset: u64, count: u64, result: TransactionResult) {

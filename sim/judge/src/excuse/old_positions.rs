@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found,
     scene::Scene,
     setup::JudgeSetup,
@@ -132,7 +132,7 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Broker 3 lacks a record of broker 1 while broker 2 leads. Then broker 1 leads again, and commits it.
     #[test]

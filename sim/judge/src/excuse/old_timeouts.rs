@@ -3,7 +3,7 @@
 use trial_model::units::NodeId;
 
 use super::{Excuse, OnKafka};
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "old_timeouts",
@@ -38,12 +38,9 @@ mod tests {
         },
         time::Instant,
     };
+    use trial_trace::world_event::{Phase, WorldEvent};
 
-    use crate::{
-        check::WorkResult,
-        judge::testing::*,
-        trace::world_event::{Phase, WorldEvent},
-    };
+    use crate::{check::WorkResult, testing::*};
 
     /// The coordinator aborts the transaction in the same way as if another producer had come.
     #[test]

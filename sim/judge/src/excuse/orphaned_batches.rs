@@ -3,7 +3,7 @@
 use trial_model::units::{NodeId, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     history::{SendOutcome, SentRecord},
     scene::Scene,
 };
@@ -46,7 +46,7 @@ mod tests {
         time::Timestamp,
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The first record goes to a topic that is deleted.
     #[test]

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{ExcuseState, Hooks};
-use crate::judge::{
+use crate::{
     history::{SendOutcome, SentRecord},
     scene::Scene,
     setup::JudgeSetup,

@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found,
     history::{History, SendOutcome, SentRecord},
     scene::Scene,
@@ -119,7 +119,7 @@ mod tests {
         },
     };
 
-    use crate::{check::WorkResult, judge::testing::*};
+    use crate::{check::WorkResult, testing::*};
 
     #[test]
     fn a_record_may_wait_for_its_timeout_once_a_later_one_is_acknowledged() {

@@ -1,7 +1,7 @@
 //! The log of a group coordinator loses the marker of a transaction.
 
 use super::{Excuse, OnKafka};
-use crate::judge::{MemberInfo, scene::Scene};
+use crate::{MemberInfo, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "pending_offsets",
@@ -35,8 +35,9 @@ mod tests {
         protocol::transactions::TransactionState::Ongoing,
         units::LeaderEpoch,
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     /// The log of the group has an open transaction @0. An unclean election may lose what follows.
     #[test]

@@ -15,7 +15,7 @@ use super::{
     skipped_markers::SkippedMarkers,
     trusted_restarts,
 };
-use crate::judge::{
+use crate::{
     history::SentRecord,
     scene::Scene,
     state::{CommittedLoss, CoordinatedTransaction, Partition},

@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found, history::SendOutcome, scene::Scene, setup::JudgeSetup, state::Lookup,
     transactions::SentTransaction,
 };
@@ -91,7 +91,7 @@ mod tests {
         time::Timestamp,
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_an_unanswered_record_with_a_higher_epoch_at_the_same_leader_may_reject_a_new_producer_id() {

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found,
     scene::Scene,
     setup::JudgeSetup,
@@ -110,7 +110,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::{event::Event, units::Offset};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The leader learns of the smaller ISR before it learns that `min.insync.replicas` is 2 now.
     #[test]

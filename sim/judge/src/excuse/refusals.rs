@@ -6,12 +6,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, ProducerEpoch, ProducerId},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{ExcuseState, Hooks};
-use crate::{
-    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction},
-    trace::world_event::WorldEvent,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup, transactions::SentTransaction};
 
 /// The identity of a producer: its id and its epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

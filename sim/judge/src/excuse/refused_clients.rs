@@ -8,12 +8,10 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka, throttled_clients::WAITED_FOR};
-use crate::{
-    judge::{scene::Scene, setup::JudgeSetup, state::Lookup},
-    trace::world_event::WorldEvent,
-};
+use crate::{scene::Scene, setup::JudgeSetup, state::Lookup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "refused_clients",

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
-use crate::judge::{
+use crate::{
     findings::Finding,
     found::Found,
     scene::Scene,
@@ -134,8 +134,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
     use trial_model::event::PartitionState;
+    use trial_trace::world_event::Phase;
 
     #[test]
     fn a_write_may_wait_only_while_the_elr_has_nothing_but_removed_replicas() {

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{history::SentRecord, scene::Scene, setup::JudgeSetup, state::Lookup};
+use crate::{history::SentRecord, scene::Scene, setup::JudgeSetup, state::Lookup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "renumbered_batches",
@@ -56,7 +56,7 @@ mod tests {
         units::{ProducerEpoch, ProducerId, TopicId},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The producer has sent the record to the new topic, and something else to a broker that still has the old one.
     #[test]

@@ -1,7 +1,7 @@
 //! A transaction coordinator gives a producer an epoch that it has had before.
 
 use super::{Excuse, OnKafka};
-use crate::judge::{history::SentRecord, scene::Scene};
+use crate::{history::SentRecord, scene::Scene};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_epochs",
@@ -38,7 +38,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::{event::Event, units::Offset};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The transaction coordinator has forgotten a producer epoch and given it out again. The leader then takes new
     /// records for repetitions of old ones.

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka, lost_share_state::ShareStateLogs};
-use crate::judge::{
+use crate::{
     scene::Scene,
     setup::JudgeSetup,
     state::{Lookup, shares::SharedLog},
@@ -66,7 +66,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::{event::Event, units::Offset};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_state_begins_anew_only_after_a_deletion_or_a_lost_log() {

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{scene::Scene, setup::JudgeSetup};
+use crate::{scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_releases",
@@ -88,8 +88,9 @@ mod tests {
             ZnodeEvent::{NodeCreated, NodeDeleted},
         },
     };
+    use trial_scenario::file::Coordination;
 
-    use crate::{judge::testing::*, scenario::file::Coordination};
+    use crate::testing::*;
 
     /// c9 claims a partition after c1. Then a third client or c1 deletes the znode, and c1 claims the partition again.
     #[test]

@@ -3,7 +3,7 @@
 use trial_model::{time::Instant, units::NodeId};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, transactions::TransactionOutcome};
+use crate::{scene::Scene, transactions::TransactionOutcome};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "repeated_requests",
@@ -34,8 +34,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::protocol::{ErrorCode::ProducerFenced, transactions::TransactionState::Empty};
+    use trial_trace::world_event::Phase;
 
-    use crate::{check::WorkResult, judge::testing::*, trace::world_event::Phase};
+    use crate::{check::WorkResult, testing::*};
 
     /// The application takes `PRODUCER_FENCED` for the end of its work. No other client has the transactional id.
     #[test]

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found,
     scene::Scene,
     setup::JudgeSetup,
@@ -137,7 +137,7 @@ mod tests {
         units::{LeaderEpoch, Offset},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn committed() -> Bench {
         let mut bench = Bench::of("committed_offsets_are_kept");

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, KafkaBug, OnKafka};
-use crate::judge::{
+use crate::{
     findings::Finding,
     found::Found,
     scene::Scene,
@@ -106,7 +106,9 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use trial_trace::world_event::Phase;
+
+    use crate::testing::*;
 
     #[test]
     fn a_move_that_removes_what_it_adds_need_not_end() {

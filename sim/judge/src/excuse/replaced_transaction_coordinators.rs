@@ -5,12 +5,10 @@ use trial_model::{
     time::Instant,
     units::{LeaderEpoch, NodeId, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::{
-    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::CoordinatedTransaction},
-    trace::world_event::WorldEvent,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::CoordinatedTransaction};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "replaced_transaction_coordinators",
@@ -111,7 +109,7 @@ mod tests {
         units::{LeaderEpoch, Offset},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Broker 2 leads the log now. Broker 1 may have answered the producer, if it has not stopped to coordinate before.
     #[test]

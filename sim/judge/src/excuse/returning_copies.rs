@@ -3,7 +3,7 @@
 use trial_model::{time::Instant, units::Offset};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     state::{CommittedLoss, Partition},
 };
@@ -34,7 +34,7 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Broker 1 has a record that it could not commit. Broker 2 lacks earlier committed records and is elected next.
     /// Then broker 1 is elected again and commits its copy. The producer has sent the record again, so the log gets a

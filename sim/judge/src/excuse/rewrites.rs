@@ -14,7 +14,7 @@ use super::{
     misread_epochs::{self, MisreadEpochs},
     trusted_restarts, unregistered_leaders,
 };
-use crate::judge::{
+use crate::{
     found::Found,
     scene::Scene,
     setup::JudgeSetup,
@@ -298,12 +298,10 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::time::Timestamp;
+    use trial_trace::world_event::{Phase, Stop};
 
     use super::{Event, LeaderEpoch, Offset};
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     /// Broker 1 loses @1, and writes a batch from there to `end`. Its followers keep their @1, so the high watermark stays at 2.
     #[test]

@@ -3,7 +3,7 @@
 use trial_model::units::{NodeId, Offset, TopicId, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     history::SentRecord,
     scene::Scene,
     state::{Cluster, Partition},
@@ -119,7 +119,7 @@ mod tests {
         units::{Offset, TopicId, TopicPartition},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn three_read() -> Bench {
         let mut bench = Bench::of("no_skipped_records");

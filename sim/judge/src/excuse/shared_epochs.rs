@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     setup::JudgeSetup,
     state::{CoordinatedTransactions, Lookup},
@@ -79,7 +79,7 @@ impl CoordinatedTransactions {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The successor has ended a transaction in its epoch. The replaced producer then gets that epoch as an answer.
     #[test]

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     setup::JudgeSetup,
     state::{Cluster, Partition},
@@ -160,9 +160,10 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::{protocol::transactions::TransactionState::*, units::LeaderEpoch};
+    use trial_trace::world_event::Phase;
 
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     /// A transaction from @0 commits. With `applied` 1, its coordinator knows no leader.
     fn commits(bench: &mut Bench, applied: u64) {

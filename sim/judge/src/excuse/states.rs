@@ -3,12 +3,10 @@
 use std::cell::{Ref, RefCell};
 
 use trial_model::event::{Event, EventKind};
+use trial_trace::world_event::WorldEvent;
 
 use super::StateCells;
-use crate::{
-    judge::{found::Found, scene::Scene, setup::JudgeSetup},
-    trace::world_event::WorldEvent,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup};
 
 /// What one excuse remembers. Its row in the list of excuses names the type, and [`Scene::state`] returns the value.
 ///

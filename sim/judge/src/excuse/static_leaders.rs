@@ -3,7 +3,7 @@
 use trial_model::{time::Instant, units::NodeId};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::groups::Group};
+use crate::{scene::Scene, state::groups::Group};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "static_leaders",
@@ -38,8 +38,9 @@ mod tests {
         event::{Event, GroupState},
         units::LeaderEpoch,
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_partition_created_while_the_static_leader_was_away_waits_for_the_next_rebalance() {

@@ -6,7 +6,7 @@ use super::{
     late_eligible_leaders::{self, WithoutLastLeader},
     removed_replicas::{self, Removals},
 };
-use crate::judge::{history::SendOutcome, scene::Scene, state::Partition};
+use crate::{history::SendOutcome, scene::Scene, state::Partition};
 
 impl Scene<'_> {
     /// Whether a partition takes no records with `acks=all`, and Kafka will not mend that before the run ends.

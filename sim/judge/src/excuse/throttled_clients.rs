@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     setup::{ClientInfo, JudgeSetup},
     state::Lookup,

@@ -7,12 +7,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::Phase;
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::{
-    judge::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup},
-    trace::world_event::Phase,
-};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup, state::Lookup};
 
 pub(crate) const EXCUSE: Excuse = Excuse {
     name: "throttled_replicas",
@@ -97,8 +95,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::Event;
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_replica_may_lag_only_while_it_is_throttled() {

@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     found::Found,
     scene::Scene,
     setup::JudgeSetup,
@@ -103,7 +103,9 @@ impl Scene<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use trial_trace::world_event::Stop;
+
+    use crate::testing::*;
 
     /// The leader loses a record, registers again, and writes another one in the same epoch.
     fn writes_offset_again(mut bench: Bench) -> Bench {

@@ -3,7 +3,7 @@
 use trial_model::units::{NodeId, Offset, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{
+use crate::{
     history::SentRecord,
     scene::Scene,
     state::{CommittedLoss, Partition},
@@ -79,8 +79,9 @@ mod tests {
         event::{Event, LogStartReason},
         units::Offset,
     };
+    use trial_trace::world_event::Stop;
 
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn the_end_may_decrease_once_an_unclean_election_gave_up_records() {

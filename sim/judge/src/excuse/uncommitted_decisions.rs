@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{
+use crate::{
     scene::Scene,
     setup::JudgeSetup,
     state::{Cluster, CoordinatedTransaction},
@@ -207,7 +207,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn begins(epoch: u32, end: u64) -> Event {
         Event::LeaderStarted {

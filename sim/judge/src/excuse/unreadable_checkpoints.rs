@@ -1,9 +1,10 @@
 //! A damaged checkpoint keeps a broker from starting.
 
 use trial_model::units::NodeSet;
+use trial_trace::world_event::WorldEvent;
 
 use super::{Excuse, ExcuseState, OnKafka};
-use crate::{judge::scene::Scene, trace::world_event::WorldEvent};
+use crate::scene::Scene;
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unreadable_checkpoints",
@@ -40,8 +41,9 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::{disk::DiskError, event::Event};
+    use trial_trace::world_event::WorldEvent;
 
-    use crate::{judge::testing::*, trace::world_event::WorldEvent};
+    use crate::testing::*;
 
     #[test]
     fn only_damage_on_the_same_broker_excuses_an_unreadable_checkpoint() {

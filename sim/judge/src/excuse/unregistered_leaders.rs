@@ -3,7 +3,7 @@
 use trial_model::units::Offset;
 
 use super::{Excuse, OnKafka};
-use crate::judge::{findings::Finding, found::Violation, scene::Scene, state::Partition};
+use crate::{findings::Finding, found::Violation, scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unregistered_leaders",
@@ -48,9 +48,10 @@ impl Scene<'_> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::{BrokerState, Event};
+    use trial_trace::world_event::Stop;
 
     use super::{EPOCHS_GO_BACK, Finding, Offset, Violation};
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn only_an_unregistered_coordinator_may_write_an_offset_again() {

@@ -3,7 +3,7 @@
 use trial_model::units::{NodeId, TopicPartition};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{MemberInfo, scene::Scene, state::Partition};
+use crate::{MemberInfo, scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unrestored_stores",
@@ -38,8 +38,9 @@ impl<'a> Scene<'a> {
 #[cfg(test)]
 mod tests {
     use trial_model::event::{Event, ReplicaRole};
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     /// Its store is never restored behind a transaction whose marker is lost.
     #[test]

@@ -3,7 +3,7 @@
 use trial_model::units::{LeaderEpoch, Offset};
 
 use super::{Excuse, OnKafka};
-use crate::judge::{scene::Scene, state::Partition};
+use crate::{scene::Scene, state::Partition};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "untruncated_followers",
@@ -33,7 +33,7 @@ mod tests {
         units::{LeaderEpoch, Offset},
     };
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Two records are committed, and the new leader, broker 2, has only the first.
     #[test]

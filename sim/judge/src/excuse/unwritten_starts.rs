@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{scene::Scene, setup::JudgeSetup, state::shares::SharedLog};
+use crate::{scene::Scene, setup::JudgeSetup, state::shares::SharedLog};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unwritten_starts",
@@ -57,7 +57,7 @@ impl Scene<'_> {
 mod tests {
     use trial_model::config::AutoOffsetReset::{Earliest, Latest};
 
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_an_unwritten_start_at_the_end_is_chosen_again() {

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Excuse, ExcuseState, Hooks, OnKafka};
-use crate::judge::{found::Found, scene::Scene, setup::JudgeSetup};
+use crate::{found::Found, scene::Scene, setup::JudgeSetup};
 
 pub(super) const EXCUSE: Excuse = Excuse {
     name: "unwritten_states",
@@ -77,8 +77,9 @@ mod tests {
         },
         units::{LeaderEpoch, Offset},
     };
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_coordinator_must_complete_a_transaction() {

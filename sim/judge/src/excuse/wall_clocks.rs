@@ -3,7 +3,7 @@
 use trial_model::{event::GroupState, protocol::transactions::TransactionState, units::Offset};
 
 use super::{Excuse, OnKafka, late_beginnings::IdleCoordinators};
-use crate::judge::{
+use crate::{
     scene::Scene,
     state::{CoordinatedTransaction, Partition, groups::Group},
 };
@@ -59,8 +59,9 @@ mod tests {
     use std::time::Duration;
 
     use trial_model::event::GroupState;
+    use trial_trace::world_event::Phase;
 
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn only_an_undecided_transaction_may_wait_for_the_wall_clock() {

@@ -3,15 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_model::{event::Event, time::Instant, units::NodeId};
+use trial_scenario::words::shortened;
+use trial_trace::{
+    names::{RunNames, VERIFY},
+    world_event::Stop,
+};
 
 use super::{FailureReader, PrintedError, ProgramContext};
-use crate::{
-    trace::{
-        names::{RunNames, VERIFY},
-        world_event::Stop,
-    },
-    words::shortened,
-};
 
 /// At least this many lines of a process are kept. Go may print the stacks of all goroutines after its error.
 const KEPT: usize = 5_000;

@@ -7,8 +7,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use trial_trace::secrets::Secrets;
+
 use super::message;
-use crate::secrets::Secrets;
 
 const EXTENSIONS: [&str; 17] = [
     "awk", "bash", "c", "cc", "cjs", "cpp", "go", "java", "js", "kt", "mjs", "pl", "py", "rs", "scala", "sh",

@@ -7,8 +7,8 @@ use trial_model::{
 };
 
 use super::{History, SendOutcome, SentRecord};
-use crate::judge::state::Lookup;
-pub use crate::trace::NAMED;
+use crate::state::Lookup;
+pub use trial_trace::NAMED;
 
 /// The value of a record, such as `p1/000042`: the text before the slash, and the number behind it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -6,7 +6,7 @@
 use trial_model::units::Offset;
 
 use super::{History, Value};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 /// A value of a program at an offset.
 #[derive(Clone, Copy, Debug)]

@@ -71,7 +71,7 @@ fn a_record_is_unknown_if_its_producer_dies_without_a_response() {
     assert_eq!(history.oldest_pending(0).map(|sent| sent.at), Some(Instant(1)));
     assert_eq!(history.show(history.records[1].value), "\"p1/000001\"");
     let stopped =
-        WorldEvent::NodeStopped { node: p1, how: crate::trace::world_event::Stop::Crash, lost_disk: false };
+        WorldEvent::NodeStopped { node: p1, how: trial_trace::world_event::Stop::Crash, lost_disk: false };
     history.world(Instant(6), &stopped);
     assert_eq!(history.records[1].outcome, SendOutcome::Unknown);
     assert!(history.oldest_pending(0).is_none());

@@ -11,6 +11,7 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId, Offset},
 };
+use trial_trace::names::MIRROR;
 
 use super::{
     Ledger, Reader,
@@ -18,15 +19,12 @@ use super::{
     was_aborted,
 };
 use crate::{
-    judge::{
-        group_lag::commit_time,
-        history::{History, SendOutcome, SentRecord},
-        scene::Scene,
-        setup::{ClientInfo, ClientKind, JudgeSetup},
-        state::Lookup,
-        unread::positions_of_group,
-    },
-    trace::names::MIRROR,
+    group_lag::commit_time,
+    history::{History, SendOutcome, SentRecord},
+    scene::Scene,
+    setup::{ClientInfo, ClientKind, JudgeSetup},
+    state::Lookup,
+    unread::positions_of_group,
 };
 
 /// The bit in `Processed::times` that marks a record which the application is about to read again on purpose.

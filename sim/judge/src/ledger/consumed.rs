@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Ledger, ProducedState};
-use crate::judge::{history::SentRecord, scene::Scene, state::Partition};
+use crate::{history::SentRecord, scene::Scene, state::Partition};
 
 /// What has become of a record, for one reader of its topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -11,7 +11,7 @@ use trial_model::{
 };
 
 use super::Ledger;
-use crate::judge::{
+use crate::{
     history::{History, SendOutcome, SentRecord},
     scene::Scene,
     state::{Lookup, TransactionalBatch},

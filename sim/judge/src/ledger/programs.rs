@@ -9,18 +9,16 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId, Offset, TopicId, TopicPartition},
 };
+use trial_trace::names::VERIFY;
 
 use super::{
     Ledger, ProducedState, Reader, ReaderKind,
     consumed::{Handling, ReadPosition, due_from},
 };
 use crate::{
-    judge::{
-        require::Requirement,
-        setup::ClientKind,
-        wire::{ListedEnd, Traffic, WireFetch},
-    },
-    trace::names::VERIFY,
+    require::Requirement,
+    setup::ClientKind,
+    wire::{ListedEnd, Traffic, WireFetch},
 };
 
 /// A record at one of its offsets.

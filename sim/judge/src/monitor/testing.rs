@@ -13,7 +13,7 @@ use trial_model::{
 };
 
 use super::{Monitor, Monitors, Process, Step};
-use crate::judge::scene::Inspect;
+use crate::scene::Inspect;
 
 const PEER: NodeId = NodeId::broker(1);
 

@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::*;
-use crate::judge::{
+use crate::{
     Inspector, JudgeSetup,
     testing::{P, P1},
 };

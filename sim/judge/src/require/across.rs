@@ -1,16 +1,14 @@
 //! The requirements that two clusters meet or break together: `no_loss`, `no_gaps` and `no_duplicate_processing`.
 
 use trial_model::config::MirrorConfig;
+use trial_scenario::words::{are, grouped};
+use trial_trace::names::MIRROR;
 
 use super::listed;
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Violation},
-        totals::{MirrorTotal, MovedGroup},
-    },
-    trace::names::MIRROR,
-    words::{are, grouped},
+    findings::Finding,
+    found::{Label, Violation},
+    totals::{MirrorTotal, MovedGroup},
 };
 
 /// The requirements that are broken. `read_committed` is the isolation level of the mirror.

@@ -1,16 +1,13 @@
 //! Are enough HTTP requests served while faults happen?
 
 use trial_model::{event::EventNames, units::Ratio};
+use trial_scenario::{require::AvailabilityLimit, words::grouped};
 
 use super::{Outcome, Requirement, declare};
-use crate::scenario::require::AvailabilityLimit;
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Violation},
-        served::{RequestTotals, percent},
-    },
-    words::grouped,
+    findings::Finding,
+    found::{Label, Violation},
+    served::{RequestTotals, percent},
 };
 
 declare! {

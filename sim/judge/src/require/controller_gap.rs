@@ -3,15 +3,12 @@
 use std::time::Duration;
 
 use trial_model::event::EventNames;
+use trial_scenario::{require::GapLimit, words::brief};
 
 use super::{Outcome, Requirement, declare};
-use crate::scenario::require::GapLimit;
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Violation},
-    },
-    words::brief,
+    findings::Finding,
+    found::{Label, Violation},
 };
 
 declare! {

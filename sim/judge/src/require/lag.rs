@@ -1,18 +1,18 @@
 //! Do consumer groups keep up with the producers?
 
 use trial_model::event::EventNames;
+use trial_scenario::{
+    require::LagLimits,
+    values::Span,
+    words::{are, brief, grouped, records},
+};
+use trial_trace::names::VERIFY;
 
 use super::{LimitedLatencies, Outcome, Requirement, SLOW, about, absent, declare};
-use crate::scenario::require::LagLimits;
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Violation},
-        totals::{Examples, GroupTotal, Waits},
-    },
-    scenario::values::Span,
-    trace::names::VERIFY,
-    words::{are, brief, grouped, records},
+    findings::Finding,
+    found::{Label, Violation},
+    totals::{Examples, GroupTotal, Waits},
 };
 
 declare! {

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::{judge::totals::Waits, scenario::values::Span};
+use trial_scenario::values::Span;
+
+use crate::totals::Waits;
 
 /// An upper bound of what is added to the latencies of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -29,6 +29,8 @@ mod produce_latency;
 use std::time::Duration;
 
 use trial_model::event::EventNames;
+use trial_scenario::values::Span;
+use trial_trace::world_event::Phase;
 
 pub(crate) use self::{
     across::across_clusters,
@@ -36,7 +38,7 @@ pub(crate) use self::{
     limited::{Delay, LimitedLatencies},
     no_failed_steps::FailedCall,
 };
-use crate::judge::{
+use crate::{
     client::{self, ClientFinding, commits::Commits},
     excuse::Excused,
     findings::{Finding, declare},
@@ -46,8 +48,7 @@ use crate::judge::{
     totals::{Accounts, ClientTotals, Examples},
     undecided::undecided,
 };
-pub use crate::scenario::require::Requirement;
-use crate::{scenario::values::Span, trace::world_event::Phase};
+pub use trial_scenario::require::Requirement;
 
 /// What a requirement can see: the whole run, and what its clients got.
 #[derive(Clone, Copy)]

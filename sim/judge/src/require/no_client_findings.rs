@@ -1,9 +1,9 @@
-//! Do the clients of programs get by without any finding of [`client`](crate::judge::client)?
+//! Do the clients of programs get by without any finding of [`client`](crate::client)?
 
 use trial_model::event::EventNames;
 
 use super::{Outcome, Requirement, declare};
-use crate::judge::{findings::Finding, found::Violation};
+use crate::{findings::Finding, found::Violation};
 
 declare! {
     requirement(no_client_findings);

@@ -3,7 +3,7 @@
 use trial_model::{event::EventNames, time::Instant};
 
 use super::{Outcome, Requirement, declare, listed};
-use crate::judge::{
+use crate::{
     findings::Finding,
     found::{Label, Violation},
 };

@@ -1,15 +1,13 @@
 //! Does every group process each record once?
 
 use trial_model::{event::EventNames, units::GroupId};
+use trial_scenario::words::{are, grouped};
 
 use super::{Outcome, Requirement, absent, declare, listed};
-use crate::judge::setup::ClientInfo;
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Name, Violation},
-    },
-    words::{are, grouped},
+    findings::Finding,
+    found::{Label, Name, Violation},
+    setup::ClientInfo,
 };
 
 declare! {

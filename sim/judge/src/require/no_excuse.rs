@@ -5,11 +5,9 @@ use trial_model::event::EventNames;
 use super::{Outcome, Requirement, declare, no_kafka_bugs};
 use crate::{
     check::Kind,
-    judge::{
-        excuse::Excused,
-        findings::Finding,
-        found::{Label, Violation},
-    },
+    excuse::Excused,
+    findings::Finding,
+    found::{Label, Violation},
 };
 
 declare! {
@@ -44,7 +42,7 @@ pub(crate) fn beside(others: &[Violation], excused: &[Excused]) -> Option<Violat
 }
 
 fn is_given_up(excused: &Excused) -> bool {
-    excused.excuse.name == crate::judge::excuse::EARLY_COMMITS.name
+    excused.excuse.name == crate::excuse::EARLY_COMMITS.name
 }
 
 fn never_ends(excused: &Excused) -> bool {

@@ -1,16 +1,16 @@
 //! Does every step of an operator succeed?
 
 use trial_model::{event::EventNames, protocol::ErrorCode, time::Instant, units::NodeId};
+use trial_scenario::{
+    own_nodes::{BuiltInClients, MIRROR},
+    words::{brief, grouped},
+};
 
 use super::{Outcome, Requirement, declare};
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Violation},
-        setup::ClientKind,
-    },
-    scenario::own_nodes::{BuiltInClients, MIRROR},
-    words::{brief, grouped},
+    findings::Finding,
+    found::{Label, Violation},
+    setup::ClientKind,
 };
 
 declare! {

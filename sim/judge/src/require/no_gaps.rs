@@ -1,14 +1,12 @@
 //! Does every group process each record, or are some deleted first?
 
 use trial_model::event::EventNames;
+use trial_scenario::words::{are, grouped};
 
 use super::{Outcome, Requirement, absent, declare, listed};
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Name, Violation},
-    },
-    words::{are, grouped},
+    findings::Finding,
+    found::{Label, Name, Violation},
 };
 
 declare! {

@@ -3,7 +3,7 @@
 use trial_model::event::EventNames;
 
 use super::{Outcome, Requirement, declare, no_excuse};
-use crate::judge::{
+use crate::{
     findings::Finding,
     found::{Label, Violation},
 };

@@ -1,17 +1,15 @@
 //! Is every acknowledged record still there at the end?
 
 use trial_model::{event::EventNames, printable::printable, units::TopicPartition};
+use trial_scenario::words::{are, grouped, moment};
 
 use super::{Outcome, Requirement, declare, listed};
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Name, Violation},
-        losses::{LostRecords, kind_of_cause, loss_of, lost_records},
-        scene::Scene,
-        state::DiskLoss,
-    },
-    words::{are, grouped, moment},
+    findings::Finding,
+    found::{Label, Name, Violation},
+    losses::{LostRecords, kind_of_cause, loss_of, lost_records},
+    scene::Scene,
+    state::DiskLoss,
 };
 
 declare! {
@@ -117,8 +115,10 @@ fn common_place(scene: Scene<'_>, partition: TopicPartition, names: &dyn EventNa
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Phase;
+
     use super::{INFO, Requirement};
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     /// The audit reads past the second record and does not find it.
     fn lost(required: &[Requirement]) -> Bench {

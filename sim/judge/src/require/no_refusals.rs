@@ -3,7 +3,7 @@
 use trial_model::{event::EventNames, units::NodeId};
 
 use super::{Outcome, Requirement, declare};
-use crate::judge::{
+use crate::{
     findings::Finding,
     found::{Label, Name, Violation},
     programs::is_of_system_call,

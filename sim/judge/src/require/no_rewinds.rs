@@ -1,15 +1,13 @@
 //! Has a program moved a committed offset of its group back?
 
 use trial_model::event::EventNames;
+use trial_scenario::words::brief;
 
 use super::{Outcome, Requirement, declare};
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Name, Violation},
-        programs::Rewind,
-    },
-    words::brief,
+    findings::Finding,
+    found::{Label, Name, Violation},
+    programs::Rewind,
 };
 
 declare! {

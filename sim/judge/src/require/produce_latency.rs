@@ -1,18 +1,18 @@
 //! Do acknowledgements come in time?
 
 use trial_model::event::EventNames;
+use trial_scenario::{
+    require::WaitLimits,
+    values::Span,
+    words::{brief, grouped, records},
+};
 
 use super::{LimitedLatencies, Outcome, Requirement, SLOW, about, declare};
-use crate::scenario::require::WaitLimits;
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Violation},
-        ledger::ProducedState,
-        totals::{ProducerTotal, Waits},
-    },
-    scenario::values::Span,
-    words::{brief, grouped, records},
+    findings::Finding,
+    found::{Label, Violation},
+    ledger::ProducedState,
+    totals::{ProducerTotal, Waits},
 };
 
 declare! {

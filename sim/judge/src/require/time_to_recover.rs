@@ -1,15 +1,13 @@
 //! Do HTTP requests go on failing for long after a fault has ended?
 
 use trial_model::event::EventNames;
+use trial_scenario::words::{brief, moment};
 
 use super::{Outcome, Requirement, declare, limit_note};
 use crate::{
-    judge::{
-        findings::Finding,
-        found::{Label, Violation},
-        served::RecoveryTime,
-    },
-    words::{brief, moment},
+    findings::Finding,
+    found::{Label, Violation},
+    served::RecoveryTime,
 };
 
 declare! {

@@ -8,9 +8,9 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, NodeSet},
 };
+use trial_trace::world_event::{Stop, WorldEvent};
 
 use super::Cluster;
-use crate::trace::world_event::{Stop, WorldEvent};
 
 /// What has disturbed the cluster so far.
 #[derive(Clone, Debug, Default)]

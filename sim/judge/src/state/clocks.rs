@@ -6,8 +6,9 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
+use trial_trace::world_event::WorldEvent;
 
-use crate::{judge::setup::JudgeSetup, trace::world_event::WorldEvent};
+use crate::setup::JudgeSetup;
 
 #[derive(Default)]
 pub struct Clocks {
@@ -70,10 +71,9 @@ impl Clocks {
 
 #[cfg(test)]
 mod tests {
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Stop, WorldEvent},
-    };
+    use trial_trace::world_event::{Stop, WorldEvent};
+
+    use crate::testing::*;
 
     const MINUTE: i64 = 60_000_000_000;
 

@@ -6,9 +6,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset},
 };
+use trial_scenario::damage::Damage;
+use trial_trace::stored::DamageDone;
 
 use super::Partition;
-use crate::{scenario::damage::Damage, trace::stored::DamageDone};
 
 /// Records that a replica no longer has, or cannot return, because a file of its log was damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -286,14 +287,14 @@ mod tests {
         machine::HaltReason,
         units::LeaderEpoch,
     };
+    use trial_scenario::damage::Damage;
+    use trial_trace::{
+        stored::DamageDone,
+        world_event::{Stop, WorldEvent},
+    };
 
     use super::*;
-    use crate::{
-        judge::testing::*,
-        scenario::damage::Damage,
-        trace::stored::DamageDone,
-        trace::world_event::{Stop, WorldEvent},
-    };
+    use crate::testing::*;
 
     /// Six records on three replicas.
     fn replicated(check: &'static str) -> Bench {

@@ -48,6 +48,10 @@ use trial_model::{
     time::Instant,
     units::{LeaderEpoch, NodeId, NodeRole, Offset, TopicId, TopicPartition},
 };
+use trial_trace::{
+    names::is_internal,
+    world_event::{Phase, Stop, WorldEvent},
+};
 
 pub use self::{
     access::{Access, allows},
@@ -65,14 +69,8 @@ pub use self::{
     versions::Versions,
 };
 use self::{nodes::LIVES, partition::ProcessEnd, topic_names::TopicNames};
-pub use crate::trace::state::{Lookup, directories, versions};
-use crate::{
-    judge::setup::{JudgeSetup, TopicRules},
-    trace::{
-        names::is_internal,
-        world_event::{Phase, Stop, WorldEvent},
-    },
-};
+use crate::setup::{JudgeSetup, TopicRules};
+pub use trial_trace::state::{Lookup, directories, versions};
 
 /// The state of the whole cluster.
 pub struct Cluster {

@@ -5,8 +5,7 @@ use trial_model::{
     time::Instant,
     units::{BrokerEpoch, Incarnation, Offset},
 };
-
-use crate::trace::world_event::Stop;
+use trial_trace::world_event::Stop;
 
 /// What the process of a node does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

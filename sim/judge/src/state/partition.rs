@@ -13,7 +13,7 @@ use super::{
     proposals::ForgottenFollower,
     transactions::LoggedTransactions,
 };
-use crate::judge::setup::TopicRules;
+use crate::setup::TopicRules;
 
 /// An election of a partition leader, according to the controllers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

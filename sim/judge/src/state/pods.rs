@@ -7,9 +7,8 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
-
-use crate::{
-    scenario::log_recovery::amount,
+use trial_scenario::{
+    log_recovery::amount,
     words::{brief, moment},
 };
 

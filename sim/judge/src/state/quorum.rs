@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{HighWatermarkAdvance, Leadership, Partition, Process, partition::ProcessEnd};
-use crate::judge::setup::TopicRules;
+use crate::setup::TopicRules;
 
 /// One controller.
 #[derive(Clone, Debug)]

@@ -12,7 +12,7 @@ use trial_model::{
 use super::{Bench, C1, GROUP, P, P1, TXN, b, member};
 use crate::{
     check::{WorkPlan, WorkResult},
-    judge::setup::OperatorCalls,
+    setup::OperatorCalls,
 };
 
 /// A client is told the latest or the first offset of the partition.

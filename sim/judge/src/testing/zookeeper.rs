@@ -5,12 +5,10 @@ use trial_model::{
     units::NodeId,
     zookeeper::{SessionId, WatchKind, ZnodeEvent, Zxid},
 };
+use trial_scenario::file::Coordination;
+use trial_trace::world_event::{Stop, WorldEvent};
 
 use super::{Bench, b};
-use crate::{
-    scenario::file::Coordination,
-    trace::world_event::{Stop, WorldEvent},
-};
 
 pub fn z(nth: u32) -> NodeId {
     NodeId::zookeeper(nth)

@@ -7,8 +7,9 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
+use trial_trace::world_event::WorldEvent;
 
-use crate::{judge::scene::Scene, trace::world_event::WorldEvent};
+use crate::scene::Scene;
 
 /// The times without a controller.
 #[derive(Debug, Default)]

@@ -10,16 +10,14 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId, Offset},
 };
+use trial_scenario::values::Span;
+use trial_trace::names::MIRROR;
 
 use super::{Books, ClientTotals, groups::Processing, producers::is_zero, waits::Waits};
-use crate::judge::ledger::was_aborted;
 use crate::{
-    judge::{
-        found::Violation,
-        history::{SendOutcome, SentRecord},
-    },
-    scenario::values::Span,
-    trace::names::MIRROR,
+    found::Violation,
+    history::{SendOutcome, SentRecord},
+    ledger::was_aborted,
 };
 
 /// What a mirror has brought from the source cluster to the target cluster.
@@ -227,8 +225,8 @@ pub fn mirrored(
             ..group
         }));
     }
-    let read_committed = scene.setup.client(crate::trace::names::MIRROR).is_some_and(|it| it.read_committed);
-    let broken = crate::judge::require::across_clusters(&total, config, read_committed);
+    let read_committed = scene.setup.client(trial_trace::names::MIRROR).is_some_and(|it| it.read_committed);
+    let broken = crate::require::across_clusters(&total, config, read_committed);
     (total, broken)
 }
 

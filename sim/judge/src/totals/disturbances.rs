@@ -7,11 +7,9 @@
 //! the cluster is up.
 
 use trial_model::time::Instant;
+use trial_trace::world_event::{Phase, WorldEvent};
 
-use crate::{
-    judge::scene::{Scene, is_led},
-    trace::world_event::{Phase, WorldEvent},
-};
+use crate::scene::{Scene, is_led};
 
 /// The disturbances of a run.
 #[derive(Debug, Default)]
@@ -115,8 +113,10 @@ fn has_recovered(scene: Scene<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     fn seconds(spans: &[(Instant, Instant)]) -> Vec<(u64, u64)> {
         spans.iter().map(|(from, to)| (from.0 / 1_000_000_000, to.0 / 1_000_000_000)).collect()

@@ -11,7 +11,7 @@ use super::{
     timeline::{ClientRecords, WaitedRecord},
     waits::Waits,
 };
-use crate::judge::{
+use crate::{
     ledger::{ConsumedState, Ledger, Reader, ReaderKind, was_aborted},
     state::Lookup,
 };
@@ -192,7 +192,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::{ClientKind, testing::*};
+    use crate::{ClientKind, testing::*};
 
     /// Three records that the audit finds, and a group whose member owns the partition.
     fn begun() -> Bench {

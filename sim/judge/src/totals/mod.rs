@@ -31,6 +31,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
+use trial_trace::{names::MIRROR, world_event::WorldEvent};
 
 pub use self::copies::{MirrorTotal, MissingCopies, MovedGroup};
 use self::{
@@ -58,7 +59,7 @@ use super::{
     setup::JudgeSetup,
     state::Cluster,
 };
-use crate::{judge::scene::Scene, trace::names::MIRROR, trace::world_event::WorldEvent};
+use crate::scene::Scene;
 
 /// What the clients of a run got.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

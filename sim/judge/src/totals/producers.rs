@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use trial_model::{time::Instant, units::NodeId};
+use trial_trace::names::MIRROR;
 
 use super::{
     disturbances::{Disturbances, touches},
@@ -11,12 +12,11 @@ use super::{
     timeline::{ClientRecords, WaitedRecord},
     waits::Waits,
 };
-use crate::judge::{
+use crate::{
     ledger::{Ledger, ProducedState},
     scene::Scene,
     setup::{ClientInfo, ClientKind},
 };
-use crate::trace::names::MIRROR;
 
 /// What became of the records of a producer, or of a processor's results. All processes of one entry of the workload
 /// count together.
@@ -231,8 +231,9 @@ mod tests {
         event::{Event, RecordTag},
         protocol::ErrorCode,
     };
+    use trial_trace::world_event::WorldEvent;
 
-    use crate::{judge::testing::*, trace::world_event::WorldEvent};
+    use crate::testing::*;
 
     fn milli(at: u64) -> u64 {
         at * 1_000_000

@@ -12,8 +12,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet, TopicPartition},
 };
-
-use crate::words::brief;
+use trial_scenario::words::brief;
 
 /// Shorter times in a queue or at a request handler explain no wait.
 pub const NOTABLE: Duration = Duration::from_millis(1);
@@ -255,7 +254,7 @@ mod tests {
     use trial_model::units::{LeaderEpoch, Offset};
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn at(millis: u64) -> Instant {
         Instant(millis * 1_000_000)

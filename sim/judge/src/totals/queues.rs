@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_model::{event::Event, protocol::ApiKey, time::Instant, units::NodeId};
 
-use crate::judge::{scene::Scene, totals::Waits};
+use crate::{scene::Scene, totals::Waits};
 
 /// The queue of a broker or controller with simulated threads.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,7 +78,7 @@ mod tests {
     use trial_model::event::RequestTimes;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn the_longest_wait_in_a_queue_is_told_with_its_request() {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use trial_model::{event::Event, security::Acl, time::Instant, units::NodeId};
 
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 /// So many different refusals are counted.
 const MOST: usize = 1_000;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use trial_model::{event::Event, protocol::quotas::QuotaKind, time::Instant, units::NodeId};
 
-use crate::judge::scene::Scene;
+use crate::scene::Scene;
 
 /// A client that was above a quota.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

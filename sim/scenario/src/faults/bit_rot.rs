@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::names::{PartitionName, Selector};
+use crate::names::{PartitionName, Selector};
 
 /// Flips one bit of a stored file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

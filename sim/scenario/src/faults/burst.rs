@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::names::Selector;
+use crate::names::Selector;
 
 /// Multiplies the rate of a producer or an HTTP client, from its next record or request on.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

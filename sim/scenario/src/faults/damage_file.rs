@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::names::{PartitionName, Selector};
+use crate::names::{PartitionName, Selector};
 
 /// Damages a stored file, as a failing disk or a repair of its file system does.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

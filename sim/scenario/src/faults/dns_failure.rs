@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Action, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::names::Selector;
+use crate::names::Selector;
 
 /// Lets DNS lookups fail.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

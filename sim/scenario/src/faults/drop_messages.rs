@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, always, kind};
-use crate::scenario::{
+use crate::{
     names::{Api, Selector},
     values::{Chance, Span},
 };

@@ -8,7 +8,7 @@ use serde::{
     de::{SeqAccess, Visitor, value::SeqAccessDeserializer},
 };
 
-use crate::scenario::Scenario;
+use crate::Scenario;
 
 macro_rules! themes {
     ($($(#[$($doc:tt)*])* $name:ident $written:tt,)*) => {

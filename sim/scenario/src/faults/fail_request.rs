@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use trial_model::{printable::printable, protocol::ApiKey};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::names::{Api, ErrorName, Selector};
+use crate::names::{Api, ErrorName, Selector};
 
 /// Fails a program's requests of one API.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::scenario::{
+use crate::{
     names::Selector,
     values::{Shift, Spread},
 };

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, always, kind};
-use crate::scenario::{names::Selector, values::Chance};
+use crate::{names::Selector, values::Chance};
 
 /// Breaks the connections between nodes again and again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::{names::Selector, values::Bandwidth};
+use crate::{names::Selector, values::Bandwidth};
 
 /// The network bandwidth of a machine. All its connections share it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

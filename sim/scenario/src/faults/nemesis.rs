@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::explore::{Explore, ThemeName};
-use crate::scenario::{
+use crate::{
     file::one,
     values::{Chance, Span, Spread},
 };

@@ -3,7 +3,7 @@
 use trial_model::protocol::ApiKey;
 
 use super::{Action, DelayMessages, DropMessages};
-use crate::scenario::names::{Api, NodeKind, Selector};
+use crate::names::{Api, NodeKind, Selector};
 
 const BROKERS: Selector = Selector::All(NodeKind::Brokers);
 

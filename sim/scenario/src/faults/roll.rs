@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::{names::Selector, values::Span};
+use crate::{names::Selector, values::Span};
 
 /// Restarts nodes one after the other.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

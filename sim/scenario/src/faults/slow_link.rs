@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::{names::Selector, values::Spread};
+use crate::{names::Selector, values::Spread};
 
 /// Delays all messages between nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

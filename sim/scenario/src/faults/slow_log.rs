@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::{
+use crate::{
     names::{PartitionName, Selector},
     values::Spread,
 };

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use trial_model::config::{ConfigValue, Release};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::{
+use crate::{
     names::{Selector, Setting},
     values::Span,
 };

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutAction, Disturbance, Disturbed, Length, Part, Parts, kind};
-use crate::scenario::names::Selector;
+use crate::names::Selector;
 
 /// A node gets another password.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::Action;
-use crate::scenario::{
+use crate::{
     names::{Api, ErrorName, PartitionName, Selector, TriggerKind},
     values::Span,
 };

@@ -3,7 +3,7 @@
 use trial_model::protocol::{admin::AdminRequest, quotas::AlterClientQuotasRequest};
 
 use super::{ClusterChange, Operation, Parts, kind};
-use crate::scenario::quotas::Quota;
+use crate::quotas::Quota;
 
 impl Operation for kind::AlterQuota {
     type Fields = Quota;

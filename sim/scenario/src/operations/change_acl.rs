@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{ClusterChange, Operation, Parts, kind};
-use crate::scenario::security::Acl;
+use crate::security::Acl;
 
 impl Operation for kind::AddAcl {
     type Fields = Acl;

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{ClusterChange, Operation, Part, Parts, kind};
-use crate::scenario::file::Topic;
+use crate::file::Topic;
 
 impl Operation for kind::CreateTopic {
     type Fields = Topic;

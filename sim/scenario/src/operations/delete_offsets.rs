@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use trial_model::protocol::{admin::AdminRequest, offsets::OffsetDeleteRequest};
 
 use super::{Mistake, Operation, Part, Parts, kind};
-use crate::scenario::names::PartitionName;
+use crate::names::PartitionName;
 
 /// Deletes committed offsets of a consumer group.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

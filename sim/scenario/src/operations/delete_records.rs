@@ -11,7 +11,7 @@ use trial_model::{
 };
 
 use super::{Operation, Part, Parts, kind};
-use crate::scenario::names::PartitionName;
+use crate::names::PartitionName;
 
 /// Deletes the first records of a partition.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -8,7 +8,7 @@ use trial_model::protocol::{
 };
 
 use super::{ClusterChange, Operation, Part, Parts, kind};
-use crate::scenario::names::PartitionName;
+use crate::names::PartitionName;
 
 /// Starts leader elections.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

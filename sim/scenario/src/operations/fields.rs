@@ -17,7 +17,7 @@ use trial_model::{
 };
 
 use super::Mistake;
-use crate::scenario::names::Setting;
+use crate::names::Setting;
 
 /// A topic, by name.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -11,7 +11,7 @@ use trial_model::{
 };
 
 use super::{ClusterChange, Mistake, Operation, Part, Parts, kind};
-use crate::scenario::values::Bandwidth;
+use crate::values::Bandwidth;
 
 /// Moves all replicas off a broker.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

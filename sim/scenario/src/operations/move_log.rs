@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{ClusterChange, Operation, Part, Parts, kind};
-use crate::scenario::names::PartitionName;
+use crate::names::PartitionName;
 
 /// Moves a replica between the directories of a broker, as `kafka-reassign-partitions` does with `log_dirs`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

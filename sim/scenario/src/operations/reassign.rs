@@ -15,7 +15,7 @@ use super::{
     ClusterChange, Mistake, Operation, Part, Parts, kind,
     move_all::{moving, standstill},
 };
-use crate::scenario::{names::PartitionName, values::Bandwidth};
+use crate::{names::PartitionName, values::Bandwidth};
 
 /// Moves the replicas of a partition, as `kafka-reassign-partitions --execute` does.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -11,7 +11,7 @@ use trial_model::{
 };
 
 use super::{ClusterChange, Operation, Parts, kind};
-use crate::scenario::{names::MechanismName, security::Security};
+use crate::{names::MechanismName, security::Security};
 
 /// A new password.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutActor, ActorKind, ActorParts, RunsAs};
-use crate::scenario::{operations::AdminAction, values::Span};
+use crate::{operations::AdminAction, values::Span};
 
 /// A client that changes the cluster, at given times or at random.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutActor, ActorKind, ActorParts, RunsAs};
-use crate::scenario::{
+use crate::{
     file::{Config, one},
     names::PartitionName,
     values::Span,

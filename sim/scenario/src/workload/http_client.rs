@@ -7,7 +7,7 @@ use super::{
     AboutActor, ActorKind, RunsAs,
     mistakes::{FieldPath, Mistakes, is_word},
 };
-use crate::scenario::{
+use crate::{
     input::{Input, Sender, Target},
     values::{Rate, Span},
 };

@@ -10,7 +10,7 @@ use super::{
     AboutActor, ActorKind, HttpEndpoint, RunsAs,
     mistakes::{FieldPath, Mistakes, is_word},
 };
-use crate::scenario::values::{Chance, Spread};
+use crate::values::{Chance, Spread};
 
 /// An HTTP server that stands in for an outside API, and remembers the requests that took effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -1,7 +1,7 @@
 //! What an actor finds wrong with its own fields. The loader adds the place in the file, and the nearest right word.
 
 use super::Actor;
-use crate::scenario::Scenario;
+use crate::Scenario;
 
 const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
 

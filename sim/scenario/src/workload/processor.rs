@@ -10,7 +10,7 @@ use super::{
     AboutActor, ActorKind, ActorParts, RunsAs,
     consumer::{CommitPolicy, Consumer, Start},
 };
-use crate::scenario::{
+use crate::{
     file::{Config, one},
     values::Span,
 };

@@ -6,7 +6,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Visitor};
 
 use super::{AboutActor, ActorKind, ActorParts, RunsAs};
-use crate::scenario::{
+use crate::{
     file::{Config, one},
     input::{Input, Sender, Target},
     peaks::Peak,

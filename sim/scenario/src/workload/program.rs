@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{AboutActor, ActorKind, RunsAs};
-use crate::scenario::{
+use crate::{
     file::one,
     readiness::{Dependency, Ready},
     supervision::{RestartPolicy, StopSignal},

@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{AboutActor, ActorKind, ActorParts, RunsAs};
-use crate::scenario::{
+use crate::{
     file::{Config, one},
     values::Span,
 };

@@ -22,7 +22,7 @@ use trial_model::{
 };
 
 use super::{MessageContent, TimerChange};
-use crate::{channel_of, trace::InputKind};
+use crate::{InputKind, channel_of};
 
 /// The keys of so many records are noted. They only show which key goes to which partition.
 const MOST_KEYS: usize = 2_000;

@@ -21,9 +21,7 @@ use super::{
     notes::{InFlight, Note, Notes, Unread},
 };
 use crate::{
-    clock::NodeClock,
-    state::Lookup,
-    trace::{InputKind, Reader, Step, names::RunNames, world_event::WorldEvent},
+    InputKind, Reader, Step, clock::NodeClock, names::RunNames, state::Lookup, world_event::WorldEvent,
 };
 
 /// Which events and steps to keep of a run that is too long to be kept as a whole.

@@ -6,7 +6,7 @@ use serde::{Serialize, Serializer, ser};
 use serde_json::Error;
 use trial_model::units::{NodeId, TopicId, TopicPartition};
 
-use crate::{state::Lookup, trace::names::RunNames};
+use crate::{names::RunNames, state::Lookup};
 
 /// Names as the model writes them, with the JSON text that replaces them. Most events name one of a few partitions.
 pub type Spelled = Lookup<Vec<u8>, Vec<u8>>;

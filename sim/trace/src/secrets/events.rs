@@ -113,7 +113,7 @@ fn texts_of(event: &mut Event) -> Vec<&mut String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{secrets::tests::of, trace::names::VERIFY};
+    use crate::{names::VERIFY, secrets::tests::of};
 
     #[test]
     fn a_secret_is_hidden_on_both_sides_of_a_split_line() {

@@ -20,13 +20,13 @@ use std::{
 };
 
 use serde_json::Value;
+use trial_scenario::Scenario;
 
 pub(crate) use self::events::EventRedactor;
 use self::{
     search::{Occurrence, Search, TextEnd},
     values::PublicNames,
 };
-use crate::Scenario;
 
 /// The secrets of a run. Clones share them.
 #[derive(Clone, Default)]

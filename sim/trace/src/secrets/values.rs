@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
-
-use crate::Scenario;
+use trial_scenario::Scenario;
 
 /// A value with fewer characters may be part of any message.
 pub const SHORTEST: usize = 6;

@@ -2,8 +2,7 @@
 //! after a commit, an acknowledgement or a changed file.
 
 use trial_model::{event::EventKind, rng::Rng, units::Ratio};
-
-use crate::scenario::{
+use trial_scenario::{
     Scenario,
     file::{Action, Actor, Crash, EventPattern, NemesisKind, OnNode, When},
     values::{Selector, Span},
@@ -45,7 +44,7 @@ pub(super) fn ending(scenario: &Scenario, rng: &mut Rng, node: Selector) -> Acti
 /// For two of three crashes and pauses of a program: a moment right after one of its events.
 pub(super) fn moment(scenario: &Scenario, rng: &mut Rng, act: &Action) -> Option<When> {
     let (Action::Crash(Crash { node, .. }) | Action::Pause(OnNode { node })) = act else { return None };
-    let is_program = |it: &crate::scenario::file::Client| {
+    let is_program = |it: &trial_scenario::file::Client| {
         scenario.workload[it.actor].is_program() && *node == Selector::Client(it.name.clone())
     };
     if scenario.programs().next().is_none() || !scenario.clients().iter().any(is_program) || rng.below(3) == 0

@@ -10,6 +10,12 @@ use trial_model::{
     time::{Instant, Timestamp},
     units::{NodeId, NodeSet, Ratio},
 };
+use trial_scenario::{
+    combined::Combined,
+    faults::{Direction, Disturbed, FailDir, LimitBandwidth, Upgrade, preempt::Preempt, upgrade},
+    file::{Action, BitRot, DamageFile, DiskErrorKind, Fault},
+    values::{Api, NodeKind, Selector, Span, Spread},
+};
 
 use super::{
     Control,
@@ -19,19 +25,11 @@ use super::{
     turns::Turns,
 };
 use crate::{
-    scenario::{
-        combined::Combined,
-        faults::{Direction, Disturbed, FailDir, LimitBandwidth, Upgrade, preempt::Preempt, upgrade},
-        file::{Action, BitRot, DamageFile, DiskErrorKind, Fault},
-        values::{Api, NodeKind, Selector, Span, Spread},
-    },
-    world::{
-        clock::NodeClock,
-        disk::{DamagedLogs, DiskFault, FileDamage, OpKind, RotIn},
-        latency::Latency,
-        network::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide},
-        pods::{PodFault, PodOrder},
-    },
+    clock::NodeClock,
+    disk::{DamagedLogs, DiskFault, FileDamage, OpKind, RotIn},
+    latency::Latency,
+    network::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide},
+    pods::{PodFault, PodOrder},
 };
 
 /// Gives ids to the parts of a fault. They depend only on the fault's name and on how often it has begun, so removing

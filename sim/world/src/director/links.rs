@@ -1,9 +1,10 @@
 //! Describes the links that a fault of the network hits.
 
 use trial_model::units::{NodeId, NodeRole, NodeSet};
+use trial_scenario::values::Selector;
+use trial_trace::names::RunNames;
 
 use super::view::ClusterView;
-use crate::{scenario::values::Selector, trace::names::RunNames};
 
 /// Names links by the nodes at their ends. Each text is appended to the name of a fault, such as `slow link`.
 pub struct LinkWords<'a> {

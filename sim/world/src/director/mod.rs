@@ -48,6 +48,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, UserName},
 };
+use trial_scenario::{Scenario, values::WorldKind};
+use trial_trace::{
+    fault_record::FaultRecord,
+    names::{RunNames, VERIFY},
+    observer::SHORTEST_AUDIT,
+    world_event::{Phase, Stop, WorldEvent},
+};
 
 use self::{
     plan::Plan,
@@ -58,20 +65,11 @@ use self::{
     view::ClusterView,
     workload::{BuiltInClients, ClientTask, Workload},
 };
-pub use crate::trace::observer::Recovery;
 use crate::{
-    scenario::{Scenario, values::WorldKind},
-    trace::fault_record::FaultRecord,
-    trace::observer::SHORTEST_AUDIT,
-    trace::{
-        names::{RunNames, VERIFY},
-        world_event::{Phase, Stop, WorldEvent},
-    },
-    world::{
-        disk::{DiskFault, FileDamage},
-        network::{FaultId, LinkFault},
-    },
+    disk::{DiskFault, FileDamage},
+    network::{FaultId, LinkFault},
 };
+pub use trial_trace::observer::Recovery;
 
 /// Something that the world has to do now.
 #[derive(Clone, Debug)]
@@ -96,7 +94,7 @@ pub enum Control {
     /// Makes each step of a process take this long.
     Slow(NodeId, Duration),
     /// Begins stalls of a program's threads, with their seed. `None` ends them.
-    Preempt(NodeId, FaultId, Option<Box<(crate::scenario::faults::preempt::Preempt, u64)>>),
+    Preempt(NodeId, FaultId, Option<Box<(trial_scenario::faults::preempt::Preempt, u64)>>),
     /// Moves a wall clock by this many milliseconds.
     JumpClock(NodeId, i64),
     /// Lets clocks gain this many microseconds a second. `None` restores the initial drift.
@@ -166,7 +164,7 @@ pub struct RequestFault {
     /// When it began.
     pub since: Instant,
     /// What the scenario says about it.
-    pub fields: crate::scenario::faults::FailRequest,
+    pub fields: trial_scenario::faults::FailRequest,
 }
 
 /// How often the start of a stack and the recovery are checked.
@@ -328,7 +326,7 @@ impl Director {
         self.audit_waits = None;
     }
 
-    pub(super) fn combine(&mut self, combined: crate::scenario::combined::Combined) {
+    pub(super) fn combine(&mut self, combined: trial_scenario::combined::Combined) {
         self.view.combined = combined;
     }
 

@@ -9,20 +9,17 @@ use trial_model::{
     rng::Rng,
     units::{NodeId, Ratio},
 };
+use trial_scenario::{
+    Scenario,
+    file::{
+        Action, BetweenNodes, Crash, Cut, DamageFile, DelayMessages, DiskErrorKind, DropMessages, FailDisk,
+        Fault, Keep, KeepRule, Length, LossyLink, NemesisKind, OnNode, ShiftClock, SlowLink, SlowNode, When,
+    },
+    values::{Api, Chance, NodeKind, Selector, Shift, Span, Spread},
+};
 
 use super::ambush;
-use crate::{
-    scenario::{
-        Scenario,
-        file::{
-            Action, BetweenNodes, Crash, Cut, DamageFile, DelayMessages, DiskErrorKind, DropMessages,
-            FailDisk, Fault, Keep, KeepRule, Length, LossyLink, NemesisKind, OnNode, ShiftClock, SlowLink,
-            SlowNode, When,
-        },
-        values::{Api, Chance, NodeKind, Selector, Shift, Span, Spread},
-    },
-    world::latency::Latency,
-};
+use crate::latency::Latency;
 
 /// The faults that `seed` draws for a scenario, without the scenario's own. Empty if it has no `nemesis`.
 ///
@@ -66,7 +63,7 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Fault> {
             faults.push(Fault { id: format!("n{}", faults.len() + 1), when, act, lasts, times: None });
         }
     }
-    crate::family::count_from_branch(&mut faults, seed);
+    trial_scenario::family::count_from_branch(&mut faults, seed);
     faults
 }
 

@@ -11,6 +11,12 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, NodeSet},
 };
+use trial_scenario::{
+    file::{Disturbed, EventPattern, Fault, Trigger},
+    node_sets::NodeSets,
+    values::{PartitionName, Selector, TriggerKind, WorldKind},
+};
+use trial_trace::{fault_record::FaultRecord, names::RunNames, world_event::WorldEvent};
 
 use super::{
     Control,
@@ -21,16 +27,7 @@ use super::{
     view::ClusterView,
     workload::BuiltInClients,
 };
-use crate::{
-    scenario::{
-        file::{Disturbed, EventPattern, Fault, Trigger},
-        node_sets::NodeSets,
-        values::{PartitionName, Selector, TriggerKind, WorldKind},
-    },
-    trace::fault_record::FaultRecord,
-    trace::{names::RunNames, world_event::WorldEvent},
-    world::network::LinkFault,
-};
+use crate::network::LinkFault;
 
 /// The faults of a run.
 pub struct Plan {

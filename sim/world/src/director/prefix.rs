@@ -1,12 +1,12 @@
 //! Would another plan have done the same so far? It gets the recorded inputs of a trunk's plan, and must agree with it.
 
 use trial_model::{event::Event, time::Instant, units::NodeId};
-
-use super::{Control, Director};
-use crate::trace::{
+use trial_trace::{
     names::RunNames,
     world_event::{Phase, Stop},
 };
+
+use super::{Control, Director};
 
 /// A call that has changed the plan or its view of the cluster.
 pub(super) enum PlanInput {

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use trial_model::{command::NodeCommand, time::Instant, units::NodeId};
+use trial_scenario::Scenario;
 
 use super::{Control, plan::TICK, workload::MIRROR};
-use crate::scenario::Scenario;
 
 /// When clients come and go. In a scenario with one cluster, all are always there.
 #[derive(Debug, Default)]

@@ -10,8 +10,7 @@ use trial_model::{
     rng::Rng,
     time::Instant,
 };
-
-use crate::scenario::{
+use trial_scenario::{
     file::{self, Keys},
     peaks::{Peak, interval_at, is_in_peak, paced},
     values::Chance,

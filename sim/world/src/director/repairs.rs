@@ -14,9 +14,9 @@ use trial_model::{
     security::PasswordVersion,
     units::{BrokerEpoch, NodeId, NodeSet, Offset, UserName},
 };
+use trial_trace::state::{Directories, NewDisks, Versions};
 
 use super::{Control, view::ClusterView};
-use crate::trace::state::{Directories, NewDisks, Versions};
 
 /// What the operator knows, and has done.
 #[derive(Default)]

@@ -8,15 +8,13 @@ use trial_model::{
     transaction::TRANSACTIONS_TOPIC,
     units::{NodeId, NodeRole, TopicPartition},
 };
+use trial_scenario::{
+    node_sets::{NodeSets, SetKind},
+    values::{NodeKind, PartitionName, Selector},
+};
+use trial_trace::names::{RunNames, VERIFY};
 
 use super::view::ClusterView;
-use crate::{
-    scenario::{
-        node_sets::{NodeSets, SetKind},
-        values::{NodeKind, PartitionName, Selector},
-    },
-    trace::names::{RunNames, VERIFY},
-};
 
 /// Everything that `resolve` needs besides the selector.
 pub struct SelectorContext<'a> {

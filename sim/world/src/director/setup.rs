@@ -7,9 +7,9 @@ use trial_model::{
     protocol::{TopicName, topics::NewTopic},
     time::Instant,
 };
+use trial_trace::names::RunNames;
 
 use super::startup::partitions_of;
-use crate::trace::names::RunNames;
 
 /// Time after which topics that do not exist yet are requested again.
 const REQUEST_AGAIN: Duration = Duration::from_secs(2);

@@ -1,15 +1,13 @@
 //! The phase in which the programs start, or Kafka's servers. Load, faults and the other phases count from its end.
 
 use trial_model::time::Instant;
+use trial_scenario::{Scenario, readiness::Ready};
+use trial_trace::{
+    names::RunNames,
+    world_event::{Phase, WorldEvent},
+};
 
 use super::{Control, Director, LOOK_EVERY, PlanInput};
-use crate::{
-    scenario::{Scenario, readiness::Ready},
-    trace::{
-        names::RunNames,
-        world_event::{Phase, WorldEvent},
-    },
-};
 
 impl Director {
     /// The same run with this phase, if the scenario waits for its stack or plans a head start.

@@ -7,21 +7,19 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet},
 };
+use trial_scenario::{
+    Scenario,
+    faults::{
+        BetweenNodes,
+        break_connection::{BreakConnection, Breakage},
+        dns_failure::{DnsError, DnsFailure},
+    },
+    values::Selector,
+};
+use trial_trace::fault_record::FaultRecord;
 
 use super::{Control, Director, faults::FaultBuilder};
-use crate::{
-    scenario::{
-        Scenario,
-        faults::{
-            BetweenNodes,
-            break_connection::{BreakConnection, Breakage},
-            dns_failure::{DnsError, DnsFailure},
-        },
-        values::Selector,
-    },
-    trace::fault_record::FaultRecord,
-    world::network::FaultId,
-};
+use crate::network::FaultId;
 
 /// What happens to one node.
 #[derive(Clone, Debug)]

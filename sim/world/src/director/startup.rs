@@ -19,9 +19,9 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole, NodeSet, TopicPartition},
 };
+use trial_trace::names::{MIRROR, RunNames};
 
 use super::{view::ClusterView, workload::BuiltInClients};
-use crate::trace::names::{MIRROR, RunNames};
 
 /// How long the start goes on after its last progress.
 const PATIENCE: Duration = Duration::from_secs(5);

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::scenario::{
+use trial_scenario::{
     file::EventPattern,
     values::{Selector, TriggerKind},
 };

@@ -20,7 +20,7 @@ pub struct ClusterView {
     pub(super) absent: NodeSet,
     all: Vec<NodeId>,
     /// The brokers and controllers that are one process.
-    pub combined: crate::scenario::combined::Combined,
+    pub combined: trial_scenario::combined::Combined,
     /// The nodes on which a program has started.
     pub(super) programs: NodeSet,
     /// The group that each program named last.

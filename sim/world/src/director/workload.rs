@@ -19,22 +19,20 @@ use trial_model::{
     time::{Instant, Timestamp},
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_scenario::{
+    Scenario,
+    file::{self, AdminAction, Client, CommitPolicy, ConsumerAction, Start, apply},
+    operations::create_topic::new_topic,
+    values::PartitionName,
+};
+use trial_trace::names::{RunNames, is_internal};
 
 use super::{
     producer::{Producer, RecordFiller, record},
     setup::{MOST_SINGLE_REQUESTS, Setup},
     view::ClusterView,
 };
-use crate::{
-    scenario::{
-        Scenario,
-        file::{self, AdminAction, Client, CommitPolicy, ConsumerAction, Start, apply},
-        operations::create_topic::new_topic,
-        values::PartitionName,
-    },
-    trace::names::{RunNames, is_internal},
-    world::{clock::EPOCH, network::FaultId},
-};
+use crate::{clock::EPOCH, network::FaultId};
 
 /// A command for a client, and its number among the commands for this client.
 pub struct ClientTask {
@@ -123,8 +121,8 @@ const PROBE_AGAIN: Duration = Duration::from_secs(10);
 /// An upper bound for the number of partitions. It gives the prober's records different numbers in each round.
 const MOST_PARTITIONS: u64 = 1_000_000;
 
-pub use crate::scenario::own_nodes::BuiltInClients;
-pub use crate::trace::names::MIRROR;
+pub use trial_scenario::own_nodes::BuiltInClients;
+pub use trial_trace::names::MIRROR;
 
 impl Workload {
     /// The workload of a scenario. `seed` decides times and keys.

@@ -11,13 +11,11 @@ use trial_model::{
     rng::Rng,
     units::{Offset, TopicId, TopicPartition},
 };
+use trial_scenario::damage::{Damage, DamagedFile, SegmentPlace};
 
 use super::{Disk, files::Files};
-pub use crate::trace::stored::{DamageDone, StoredBatch, whole_batches};
-use crate::{
-    scenario::damage::{Damage, DamagedFile, SegmentPlace},
-    world::network::FaultId,
-};
+use crate::network::FaultId;
+pub use trial_trace::stored::{DamageDone, StoredBatch, whole_batches};
 
 /// Which file to damage, and how. The seed draws what is `None`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -245,8 +243,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::disk::DiskFiles;
-    use crate::world::disk::DiskConfig;
+    use crate::disk::{DiskConfig, DiskFiles};
 
     const ORDERS: TopicPartition = TopicPartition::new(TopicId(7), 0);
     const OLD: FileName = FileName::of_log(ORDERS, FileKind::Segment(Offset(0)));

@@ -23,6 +23,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Ratio},
 };
+use trial_scenario::damage::Damage;
 
 use self::files::{FileId, Files};
 pub use self::{
@@ -33,11 +34,8 @@ pub use self::{
     fault::{DiskFault, OpKind, RotIn},
     several::Disks,
 };
-pub use crate::trace::{disk_usage::DiskUsage, stored::DiskFiles};
-use crate::{
-    scenario::damage::Damage,
-    world::{latency::Latency, network::FaultId},
-};
+use crate::{latency::Latency, network::FaultId};
+pub use trial_trace::{disk_usage::DiskUsage, stored::DiskFiles};
 
 /// Properties of a disk without faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{DamagedAt, Disk, DiskFault, DiskUsage, FileDamage};
-use crate::world::network::FaultId;
+use crate::network::FaultId;
 
 /// The disks of one node.
 #[derive(Clone, Debug)]

@@ -4,8 +4,9 @@ use trial_model::{
     machine::{Effects, Machine},
     node::Node,
 };
+use trial_trace::InputKind;
 
-use crate::{trace::InputKind, world::World};
+use crate::World;
 
 /// Runs the world until the run is over.
 pub fn run(world: &mut World) {

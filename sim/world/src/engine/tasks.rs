@@ -18,11 +18,9 @@ use trial_model::{
     rng::Rng,
     time::{Instant, Now},
 };
+use trial_trace::InputKind;
 
-use crate::{
-    trace::InputKind,
-    world::{NodeIndex, World},
-};
+use crate::{NodeIndex, World};
 
 /// How this engine orders its tasks. The trace does not depend on it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

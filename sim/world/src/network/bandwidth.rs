@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use trial_model::{machine::ConnectionId, time::Instant, units::NodeId};
+use trial_scenario::faults::Direction;
 
 use super::{
     Delivery, InterfaceLimit, LinkFaultKind, MessageFault, Network,
@@ -14,7 +15,7 @@ use super::{
     queue::{Body, Due, Occurrence, Timer},
     saturation::Saturations,
 };
-use crate::{scenario::faults::Direction, world::director::workload::BuiltInClients};
+use crate::director::workload::BuiltInClients;
 
 /// One direction of a connection: its id, and whether it leads to the server.
 type FlowId = (ConnectionId, bool);

@@ -42,7 +42,7 @@ pub enum LinkFaultKind {
     /// Limits the link to this many bytes per second.
     Bandwidth(u64),
     /// Limits each sender (`Out`) or each receiver (`In`) to this many bytes per second, on all its links together.
-    Interface(crate::scenario::faults::Direction, u64),
+    Interface(trial_scenario::faults::Direction, u64),
     /// Resets every connection between the nodes once, when the fault begins.
     ResetAll,
     /// For each message, resets its connection with this probability. The message is lost.

@@ -19,7 +19,7 @@ use super::{
     fault::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide},
     queue::{Body, Occurrence, Queue, Timer},
 };
-use crate::world::latency::Latency;
+use crate::latency::Latency;
 
 /// What one machine keeps for one peer: the path to the peer, and this machine's ends of their connections.
 ///

@@ -32,6 +32,7 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet, Ratio},
 };
+use trial_scenario::combined::Combined;
 
 pub use self::fault::{FaultId, LinkFault, LinkFaultKind, MessageFault, MessageSide};
 pub use self::stream::{Arrival, Segment, StreamEnd};
@@ -40,11 +41,11 @@ use self::{
     link::{Link, Wire},
     queue::{Due, Occurrence, Queue, pack, unpack},
 };
-pub use crate::trace::{
+use crate::latency::Latency;
+pub use trial_trace::{
     channel_of,
     congestion::{FullLink, InterfaceLimit, Saturation},
 };
-use crate::{scenario::combined::Combined, world::latency::Latency};
 
 /// Properties of the network without faults, and TCP's timeouts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -141,7 +142,7 @@ pub struct Network {
     /// The brokers that refuse the connections of programs, even if their port is open to other nodes.
     pub(super) closed_to_programs: NodeSet,
     /// Gets the bytes between programs and brokers.
-    pub capture: Option<crate::trace::capture::Capture>,
+    pub capture: Option<trial_trace::capture::Capture>,
     /// What has reached the machines of programs, and was not taken yet.
     arrivals: Vec<Arrival>,
 }

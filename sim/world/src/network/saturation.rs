@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use trial_model::{time::Instant, units::NodeId};
+use trial_trace::congestion::{InterfaceLimit, Saturation};
 
 use super::{Network, link::FULL};
-use crate::trace::congestion::{InterfaceLimit, Saturation};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Saturations(BTreeMap<(InterfaceLimit, NodeId, NodeId), Vec<Saturation>>);

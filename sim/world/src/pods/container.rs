@@ -7,12 +7,12 @@ use trial_model::{
     time::Instant,
     units::NodeRole,
 };
-
-use crate::{
-    scenario::pods::{PodProbe, ProbeCheck},
+use trial_scenario::{
+    pods::{PodProbe, ProbeCheck},
     words::brief,
-    world::{Life, director::view::ClusterView, slot::Slot},
 };
+
+use crate::{Life, director::view::ClusterView, slot::Slot};
 
 /// One process of a server.
 #[derive(Default)]

@@ -8,19 +8,16 @@ use trial_model::{
     time::Instant,
     units::{NodeId, TopicPartition},
 };
+use trial_scenario::pods::{Pod, PodProbe};
+use trial_trace::{acted::ActedSetting, world_event::Stop};
 
 use super::{
     TICK, acted,
     container::{Container, ProbeFailure, Prober},
 };
 use crate::{
-    scenario::pods::{Pod, PodProbe},
-    trace::acted::ActedSetting,
-    trace::world_event::Stop,
-    world::{
-        director::{Control, view::ClusterView},
-        slot::Slot,
-    },
+    director::{Control, view::ClusterView},
+    slot::Slot,
 };
 
 /// The kubelet notices the end of a container within a second.

@@ -23,17 +23,15 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
+use trial_scenario::{Scenario, pods::Pods};
+use trial_trace::{
+    InputKind,
+    acted::{ActedSetting, Harm, SettingEffect, SettingScope},
+    world_event::{Phase, Stop, WorldEvent},
+};
 
 use self::{kubelet::Server, rollout::Rollout};
 use super::{NodeIndex, TICK, World};
-use crate::{
-    scenario::{Scenario, pods::Pods},
-    trace::acted::{ActedSetting, Harm, SettingEffect, SettingScope},
-    trace::{
-        InputKind,
-        world_event::{Phase, Stop, WorldEvent},
-    },
-};
 
 /// A fault of pods.
 #[derive(Clone, Debug)]

@@ -7,13 +7,11 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
+use trial_scenario::pods::{PodOperator, ProbeCheck};
+use trial_trace::acted::{ActedSetting, Adjustment, SettingEffect};
 
 use super::{Kubernetes, acted, kubelet::Server};
-use crate::{
-    scenario::pods::{PodOperator, ProbeCheck},
-    trace::acted::{ActedSetting, Adjustment, SettingEffect},
-    world::{Life, World},
-};
+use crate::{Life, World};
 
 /// How often a rolling update looks at the pods.
 const LOOK_EVERY: Duration = Duration::from_millis(100);

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::kubelet::{CRASH_LOOP, Server};
-use crate::world::World;
+use crate::World;
 
 /// A crash loop lasts if so many containers have failed with nothing else in their way.
 const CALM_FAILURES: u32 = 2;

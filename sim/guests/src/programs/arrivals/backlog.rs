@@ -2,19 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use trial_judge::ledger::{ConsumedState, Reader, ReaderKind};
 use trial_model::{
     event::Event,
     time::Instant,
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
+use trial_scenario::words::moment;
 use trial_services::arrivals::{InputIndex, Search};
+use trial_trace::names::VERIFY;
 
 use super::verdict::Examination;
-use crate::{
-    judge::ledger::{ConsumedState, Reader, ReaderKind},
-    trace::names::VERIFY,
-    words::moment,
-};
 
 /// A record that waits for a group.
 #[derive(Clone)]

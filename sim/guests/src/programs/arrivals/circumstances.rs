@@ -2,21 +2,18 @@
 
 use std::time::Duration;
 
+use trial_judge::{
+    failure::{FailureReader, output::PrintedLine},
+    found::Label,
+    journal::JournalEntry,
+    programs::how_it_ends,
+};
 use trial_model::{event::Event, time::Instant, units::NodeId};
+use trial_scenario::words::moment;
 use trial_services::ids;
+use trial_trace::{fault_record::FaultRecord, names::VERIFY, world_event::WorldEvent};
 
 use super::trail::{Step, Trail};
-use crate::{
-    judge::{
-        failure::{FailureReader, output::PrintedLine},
-        found::Label,
-        journal::JournalEntry,
-        programs::how_it_ends,
-    },
-    trace::fault_record::FaultRecord,
-    trace::{names::VERIFY, world_event::WorldEvent},
-    words::moment,
-};
 
 /// Events within this time of a step are near it.
 const NEAR: Duration = Duration::from_secs(5);

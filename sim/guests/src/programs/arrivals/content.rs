@@ -1,5 +1,6 @@
 //! What a destination holds. Topics and stubs need no reading, because the run has seen all that they got.
 
+use trial_scenario::words::moment;
 use trial_services::arrivals::Row;
 
 use super::{
@@ -7,7 +8,6 @@ use super::{
     records::{ProgramRecords, Visibility},
     verdict::Examination,
 };
-use crate::words::moment;
 
 #[derive(Clone, Default)]
 pub struct Content {

@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{event::Event, time::Instant};
+use trial_scenario::words::{brief, moment};
 use trial_services::{
     arrivals::{Comparison, Rules},
     client::Outcome,
 };
 
 use super::{backlog::Uncommitted, verdict::Examination, waiting::Wait};
-use crate::words::{brief, moment};
 
 impl Examination<'_> {
     /// `2 of 32 accepted requests arrived late, after 137 s`, with the time from the acceptance of the slowest. Records

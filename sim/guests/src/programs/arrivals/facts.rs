@@ -2,25 +2,21 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use trial_judge::{
+    history::{History, SendOutcome, SentRecord},
+    transactions::TransactionOutcome,
+};
 use trial_model::{time::Instant, units::NodeId};
+use trial_scenario::{Scenario, arrival::Arrives, words::moment};
 use trial_services::{
     arrivals::{Row, SentInput},
     client::{Outcome, SentRequest},
     registry::Registry,
 };
+use trial_trace::{fault_record::FaultRecord, names::RunNames};
+use trial_world::World;
 
-use crate::{
-    guests::{judging::ask_judge, programs::Programs},
-    judge::{
-        history::{History, SendOutcome, SentRecord},
-        transactions::TransactionOutcome,
-    },
-    scenario::{Scenario, arrival::Arrives},
-    trace::fault_record::FaultRecord,
-    trace::names::RunNames,
-    words::moment,
-    world::World,
-};
+use crate::{judging::ask_judge, programs::Programs};
 
 /// The inputs of each entry of the workload, by its name.
 #[derive(Default)]

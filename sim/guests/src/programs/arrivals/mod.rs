@@ -22,12 +22,14 @@ mod circumstances;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use trial_model::time::Instant;
+use trial_scenario::Scenario;
 use trial_services::client::Outcome;
+use trial_world::World;
 
 use self::{content::Content, facts::Facts, reading::Reading, verdict::Examination, waiting::Wait};
 pub use self::{fetcher::Fetcher, waiting::LONG_WAIT};
 use super::Programs;
-use crate::{guests::judging::ask_judge, scenario::Scenario, world::World};
+use crate::judging::ask_judge;
 
 /// The pause between two rounds doubles from the first of these up to the second.
 const PAUSES: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(40)];

@@ -2,30 +2,28 @@
 
 use std::io::ErrorKind;
 
+use trial_judge::programs::how_it_ends;
 use trial_model::time::Instant;
 use trial_programs::{ExecId, ExecOutput, Exit};
+use trial_scenario::{
+    arrival::{Arrives, Destination},
+    file::Verify,
+    values::Span,
+};
 use trial_services::{
     arrivals::{Row, SentInput, excerpt, sign_of_pages, unassigned_id},
     client::Outcome,
     http::{Response, Url, percent_encode},
     ids,
 };
+use trial_trace::names::VERIFY;
+use trial_world::{Life, World};
 
 use super::{
     Fetcher,
     content::{Content, undecoded},
 };
-use crate::{
-    guests::programs::Programs,
-    judge::programs::how_it_ends,
-    scenario::{
-        arrival::{Arrives, Destination},
-        file::Verify,
-        values::Span,
-    },
-    trace::names::VERIFY,
-    world::{Life, World},
-};
+use crate::programs::Programs;
 
 /// No client gets this far.
 const UNSENT: u64 = 999_999_999;
@@ -225,7 +223,7 @@ fn content_of(output: &ExecOutput) -> Result<Content, String> {
     };
     let (rows, errors) = (Row::split(&output.stdout), String::from_utf8_lossy(&output.stderr));
     let lines: Vec<String> =
-        errors.trim().lines().map(|it| crate::words::shortened(it.trim(), 160)).collect();
+        errors.trim().lines().map(|it| trial_scenario::words::shortened(it.trim(), 160)).collect();
     // psql begins with its error, and Python ends with it.
     let said = match &lines[..] {
         [] => rows.last().map_or(String::new(), |it| format!(": {}", excerpt(&it.text))),

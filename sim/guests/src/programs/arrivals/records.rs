@@ -4,6 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use trial_judge::{
+    journal::{Journal, JournalEntry, ProgramBatch},
+    scene::Scene,
+    state::TransactionalBatch,
+};
 use trial_model::{
     event::Event,
     protocol::transactions::TransactionResult,
@@ -11,12 +16,6 @@ use trial_model::{
     units::{NodeId, Offset, TopicPartition},
 };
 use trial_services::{arrivals::Row, registry::Registry};
-
-use crate::judge::{
-    journal::{Journal, JournalEntry, ProgramBatch},
-    scene::Scene,
-    state::TransactionalBatch,
-};
 
 /// Whether a consumer with `read_committed` gets a record.
 #[derive(Clone, Copy, PartialEq)]

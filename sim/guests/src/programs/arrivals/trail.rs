@@ -2,25 +2,23 @@
 
 use std::collections::BTreeSet;
 
+use trial_judge::{
+    found::Label,
+    journal::{InputTrail, JournalEntry, TrailStep},
+};
 use trial_model::{
     event::Event,
     protocol::ApiKey,
     time::Instant,
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
+use trial_scenario::words::moment;
 use trial_services::arrivals::{Row, SentInput, excerpt};
+use trial_trace::names::VERIFY;
 
 use super::{
     records::{ProgramRecord, Visibility},
     verdict::Examination,
-};
-use crate::{
-    judge::{
-        found::Label,
-        journal::{InputTrail, JournalEntry, TrailStep},
-    },
-    trace::names::VERIFY,
-    words::moment,
 };
 
 /// Further steps of one kind and node are only counted.

@@ -5,11 +5,24 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use trial_judge::{
+    Judge,
+    check::{Finding, Label, Violation},
+    failure::name_words,
+    journal::{ArrivalOutcome, InputTrail, Journal},
+    scene::Scene,
+};
 use trial_model::{event::Event, printable::printable, units::NodeId};
+use trial_scenario::{
+    arrival::{Arrives, Destination},
+    file::{Action, Actor},
+    words::{brief, moment},
+};
 use trial_services::{
     arrivals::{Breach, Comparison, Ending, Row, Rule, Rules, Search, SentInput, excerpt},
     client::Outcome,
 };
+use trial_trace::fault_record::FaultRecord;
 
 use super::{
     backlog::Uncommitted,
@@ -18,21 +31,6 @@ use super::{
     records::{ProgramRecord, ProgramRecords, Visibility},
     trail::Trail,
     waiting::{Look, Wait},
-};
-use crate::{
-    check::{Finding, Label, Violation},
-    judge::{
-        Judge,
-        failure::name_words,
-        journal::{ArrivalOutcome, InputTrail, Journal},
-        scene::Scene,
-    },
-    scenario::{
-        arrival::{Arrives, Destination},
-        file::{Action, Actor},
-    },
-    trace::fault_record::FaultRecord,
-    words::{brief, moment},
 };
 
 /// The steps whose stacks tell most about a lost input, and about one that has arrived wrongly.

@@ -6,8 +6,7 @@ use std::{
 };
 
 use trial_model::time::Instant;
-
-use crate::scenario::arrival::Arrives;
+use trial_scenario::arrival::Arrives;
 
 /// The default of `within`. An input that takes longer is late.
 const WITHIN: Duration = Duration::from_secs(60);
@@ -105,8 +104,9 @@ impl Wait {
 
 #[cfg(test)]
 mod tests {
+    use trial_scenario::values::Span;
+
     use super::*;
-    use crate::scenario::values::Span;
 
     fn at(seconds: u64) -> Instant {
         Instant::ZERO + Duration::from_secs(seconds)

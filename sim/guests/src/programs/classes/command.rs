@@ -11,7 +11,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::scenario::{Scenario, file::Program};
+use trial_scenario::{Scenario, file::Program};
 
 /// The variables from which a JVM takes options.
 pub const OPTION_VARIABLES: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];

@@ -3,9 +3,9 @@
 use std::{fs, io, net::Ipv4Addr, path::Path, time::Duration};
 
 use trial_programs::{Exit, Launch, Machine, Report, Stage};
+use trial_scenario::file::Program;
 
 use super::command::{JavaCommand, OPTION_VARIABLES};
-use crate::scenario::file::Program;
 
 const LIST: &str = "/tmp/classes.list";
 const ARCHIVE: &str = "/tmp/classes.jsa";

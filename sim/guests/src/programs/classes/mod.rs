@@ -16,12 +16,10 @@ mod cache;
 use std::{io, path::PathBuf};
 
 use trial_programs::Stage;
+use trial_scenario::{Scenario, file::Program, results};
 
 use self::{cache::Cache, command::JavaCommand};
-use crate::{
-    guests::WarmUpWorld,
-    scenario::{Scenario, file::Program, results},
-};
+use crate::WarmUpWorld;
 
 /// Makes the class archives of a scenario, so that no run of a campaign spends its time limit on them. `tell` gets a
 /// sentence before each long step. Errors are left to the runs.

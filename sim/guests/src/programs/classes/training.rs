@@ -8,15 +8,13 @@ use std::{
 
 use serde_json::{Value, json};
 use trial_model::time::Instant;
+use trial_scenario::{Scenario, readiness::RestartPolicy};
+use trial_world::engine;
 
 use super::command::JavaCommand;
 use crate::{
-    guests::{
-        WarmUpWorld,
-        programs::{Programs, add_programs},
-    },
-    scenario::{Scenario, readiness::RestartPolicy},
-    world::engine,
+    WarmUpWorld,
+    programs::{Programs, add_programs},
 };
 
 const LIST: &str = "/tmp/classes.list";

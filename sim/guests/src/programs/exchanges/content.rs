@@ -8,8 +8,7 @@ use trial_model::{
     protocol::{ErrorCode, LeaderHint, NamedPartition, PartitionRef, TopicName, TopicRef},
     units::{GroupId, LeaderEpoch, MemberId, Offset, ProducerEpoch, ProducerId},
 };
-
-use crate::trace::names::RunNames;
+use trial_trace::names::RunNames;
 
 /// Stands for the name of a topic whose id the cluster never had.
 pub const UNKNOWN_TOPIC: &str = "(unknown id)";

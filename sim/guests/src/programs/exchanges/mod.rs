@@ -19,6 +19,8 @@ use trial_model::{
     record::{batch::Batch, compression::decompress},
     units::{GroupId, NodeId},
 };
+use trial_scenario::faults::kafka_errors::{ERRORS, PossibleError};
+use trial_trace::capture::{Captured, Flow, TcpContent};
 
 pub use self::groups::{assignment, subscription};
 use self::{
@@ -26,10 +28,6 @@ use self::{
     header::Header,
 };
 use super::{Surroundings, request_faults::RequestFaults};
-use crate::{
-    scenario::faults::kafka_errors::{ERRORS, PossibleError},
-    trace::capture::{Captured, Flow, TcpContent},
-};
 
 /// The partitions of a fetch session. An incremental fetch names only the changes (KIP-227).
 type SessionPartitions = BTreeMap<NamedPartition, PartitionFields>;

@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
+use trial_judge::{
+    check::{Finding, Label, NotJudged, Reason, Violation},
+    programs::how_it_ends,
+};
 use trial_model::{
     event::Event,
     time::Instant,
     units::{NodeId, NodeRole},
 };
+use trial_scenario::words::{brief, grouped, moment};
+use trial_trace::names::VERIFY;
+use trial_world::{Life, World};
 
 use super::NewInput;
-use crate::{
-    check::{Finding, Label, NotJudged, Reason, Violation},
-    guests::{ProgramOutcome, programs::guest::Guest},
-    judge::programs::how_it_ends,
-    trace::names::VERIFY,
-    words::{brief, grouped, moment},
-    world::{Life, World},
-};
+use crate::{ProgramOutcome, programs::guest::Guest};
 
 /// A process has left the loop when it has lived half as long again as the one before, and this much more.
 const MARGIN: Duration = Duration::from_secs(2);

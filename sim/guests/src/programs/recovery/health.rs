@@ -2,17 +2,15 @@
 
 use std::time::Duration;
 
+use trial_judge::check::{Finding, Label, NotJudged, Reason, Violation};
 use trial_model::{event::Event, printable::printable, time::Instant};
+use trial_scenario::words::{brief, moment};
+use trial_world::{Life, World};
 
 use super::{NewInput, Progress};
 use crate::{
-    check::{Finding, Label, NotJudged, Reason, Violation},
-    guests::{
-        ProgramOutcome,
-        programs::{Surroundings, guest::Guest, probe::Probe, readiness::Readiness},
-    },
-    words::{brief, moment},
-    world::{Life, World},
+    ProgramOutcome,
+    programs::{Surroundings, guest::Guest, probe::Probe, readiness::Readiness},
 };
 
 /// The probe of a program that has passed it while the stack started.

@@ -18,20 +18,18 @@ mod verdict;
 use std::time::Duration;
 
 use trial_model::{time::Instant, units::NodeId};
+use trial_scenario::{
+    Scenario,
+    file::{Actor, Requirement},
+};
 use trial_services::{client::ServiceResult, recovery::RecoveryTest};
+use trial_trace::names::VERIFY;
+use trial_world::{Life, World};
 
 pub use self::{crash_loops::CrashLoop, health::Health, topics::UsedTopics};
 use self::{outages::Outages, topics::consumers_of, verdict::ServiceVerdict};
 use super::{Programs, services::LoadClient};
-use crate::{
-    guests::ProgramOutcome,
-    scenario::{
-        Scenario,
-        file::{Actor, Requirement},
-    },
-    trace::names::VERIFY,
-    world::{Life, World},
-};
+use crate::ProgramOutcome;
 
 /// How long a service may take to recover once the cluster has, unless `time_to_recover` allows more. It is the longest
 /// back-off with which Kubernetes restarts a container.

@@ -2,19 +2,16 @@
 
 use std::time::Duration;
 
+use trial_judge::served::RecoveryTime;
 use trial_model::{time::Instant, units::NodeId};
 use trial_services::{
     client::{SentRequest, ServiceResult},
     recovery::UsualResults,
 };
+use trial_trace::{fault_record::FaultRecord, world_event::WorldEvent};
+use trial_world::World;
 
-use crate::{
-    guests::{judging::ask_judge, programs::Programs},
-    judge::served::RecoveryTime,
-    trace::fault_record::FaultRecord,
-    trace::world_event::WorldEvent,
-    world::World,
-};
+use crate::{judging::ask_judge, programs::Programs};
 
 /// With these a working service says that a token has expired, or that the money or the stock is used up.
 pub const OF_APPLICATIONS: [u16; 8] = [401, 402, 403, 409, 410, 412, 422, 429];

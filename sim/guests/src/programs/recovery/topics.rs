@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use trial_judge::wire::WireFact;
 use trial_model::units::{Offset, TopicId, TopicPartition};
+use trial_trace::names::RunNames;
 
-use crate::{guests::programs::guest::Guest, judge::wire::WireFact, trace::names::RunNames};
+use crate::programs::guest::Guest;
 
 /// The topics whose records a program has got or sent, in all its lives.
 #[derive(Default)]

@@ -1,22 +1,22 @@
 //! What the requests of a client show about the recovery of its service, in words.
 
+use trial_judge::{
+    check::{Finding, Label, Need, NotJudged, Reason, Violation},
+    served::RecoveryTime,
+};
 use trial_model::{printable::printable, units::NodeId};
+use trial_scenario::words::{brief, grouped, moment};
 use trial_services::{
     client::{SentRequest, ServiceResult},
     recovery::{Breakdown, SHORTEST_STREAK},
 };
+use trial_world::World;
 
 use super::{
     LoadRecovery, TestEnd,
     outages::{OF_APPLICATIONS, Outages},
 };
-use crate::{
-    check::{Finding, Label, Need, NotJudged, Reason, Violation},
-    guests::ProgramOutcome,
-    judge::served::RecoveryTime,
-    words::{brief, grouped, moment},
-    world::World,
-};
+use crate::ProgramOutcome;
 
 /// A report names this many faults.
 const FAULTS: usize = 3;

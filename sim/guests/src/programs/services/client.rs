@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use trial_judge::served::{RequestCounts, RequestTotals};
 use trial_model::{
     event::Event,
     machine::{Channel, DisconnectReason, Outgoing},
@@ -9,20 +10,16 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_scenario::{peaks::paced, values::Span, words::grouped, workload::http_client::HttpClient};
 use trial_services::{
     client::{Client, ClientEffect, Outcome, QueuedRequest, SentRequest, ServiceResult},
     http::{Request, Url},
     ids,
     input::Generator,
 };
+use trial_world::network::{Arrival, Segment, StreamEnd};
 
 use super::{Addresses, ServiceStep};
-use crate::{
-    judge::served::{RequestCounts, RequestTotals},
-    scenario::{peaks::paced, values::Span, workload::http_client::HttpClient},
-    words::grouped,
-    world::network::{Arrival, Segment, StreamEnd},
-};
 
 const TIMEOUT: Span = Span::millis(10_000);
 

@@ -8,9 +8,8 @@ use std::{
 
 use trial_model::security::{Certificate, ClientAuth};
 use trial_programs::Machine;
+use trial_scenario::file::Program;
 use trial_secure::{rustls::ServerConnection, simulated};
-
-use crate::scenario::file::Program;
 
 const AUTHORITY: &str = "Trial stubs";
 /// Where a program finds the certificate of the authority.

@@ -22,7 +22,13 @@ use trial_model::{
     time::{Instant, Now},
     units::NodeId,
 };
+use trial_scenario::{Scenario, file::Actor, values::Span};
 use trial_services::{client::SentRequest, registry::Registry};
+use trial_trace::InputKind;
+use trial_world::{
+    NodeIndex, World,
+    network::{Arrival, Network, Segment, StreamEnd},
+};
 
 pub use self::client::LoadClient;
 use self::{
@@ -30,15 +36,7 @@ use self::{
     server::HttpServer,
 };
 use super::addresses::Addresses;
-use crate::{
-    guests::{ProgramOutcome, inputs::Inputs},
-    scenario::{Scenario, file::Actor, values::Span},
-    trace::InputKind,
-    world::{
-        NodeIndex, World,
-        network::{Arrival, Network, Segment, StreamEnd},
-    },
-};
+use crate::{ProgramOutcome, inputs::Inputs};
 
 pub struct Services {
     all: Vec<Service>,

@@ -8,16 +8,14 @@ use trial_model::{
     printable::printable,
     time::Instant,
 };
+use trial_scenario::words::grouped;
 use trial_services::http::{CONTINUE, Parser, Request, Response};
+use trial_world::network::{Arrival, Segment, StreamEnd, client_of};
 
 use super::{
     ServiceStep,
     handler::{HandledRequest, Handler, RequestFate},
     https::TlsSession,
-};
-use crate::{
-    words::grouped,
-    world::network::{Arrival, Segment, StreamEnd, client_of},
 };
 
 /// So many different troubles of a server are reported.
@@ -178,7 +176,7 @@ impl HttpServer {
         let HandledRequest { response, details, troubles } =
             self.handler.handle(step.now, client_of(id), &request, fate);
         troubles.into_iter().for_each(|it| self.note(it));
-        let line = format!("{} {}", request.method, crate::words::shortened(&request.target, 200));
+        let line = format!("{} {}", request.method, trial_scenario::words::shortened(&request.target, 200));
         step.effects.note(served(id, &line, response.as_ref().map(|it| it.status), &details));
         self.in_progress.insert((step.now + fate.after, id), (request, Progress::Handled(response)));
     }

@@ -5,12 +5,12 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{
     Check, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, declare,
     reassignments_end::can_end,
 };
-use crate::trace::world_event::WorldEvent;
 
 declare! {
     liveness(operators_finish, "L-operator").only_under(Coordination::KRaft).waiting_for_clients();
@@ -68,9 +68,10 @@ impl Check for OperatorsFinish {
 #[cfg(test)]
 mod tests {
     use trial_model::protocol::procedure::{MoveGoal, MovePlan, Procedure, VoterChange};
+    use trial_trace::world_event::Phase;
 
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_cluster_rests_when_the_work_is_done() {

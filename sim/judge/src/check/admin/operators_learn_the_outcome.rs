@@ -20,7 +20,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, Sent, Step};
 
 declare! {
     safety(operators_learn_the_outcome, "WB-Operator").early();
@@ -233,7 +233,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::monitor::testing::Script;
+    use crate::monitor::testing::Script;
 
     #[test]
     fn a_call_ends_as_its_response_says() {

@@ -5,9 +5,9 @@
 //! unavailable to a few milliseconds."
 
 use trial_model::{event::EventKind, time::Instant, units::NodeSet};
+use trial_scenario::file::Coordination;
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
-use crate::scenario::file::Coordination;
 
 declare! {
     liveness(planned_operations_are_brief, "L-planned").only_under(Coordination::KRaft);
@@ -95,8 +95,10 @@ impl Check for PlannedOperationsAreBrief {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::WorldEvent;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::WorldEvent};
+    use crate::testing::*;
 
     /// A record waits for so many seconds, while this fault hits broker-2.
     fn waits(fault: &str, seconds: u64) -> Bench {

@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Coordination, Finding, Found, Hears, Label, Scene, Unsettled, Violation, declare};
-use crate::judge::state::Partition;
+use crate::state::Partition;
 
 declare! {
     liveness(reassignments_end, "L-move").only_under(Coordination::KRaft);
@@ -101,8 +101,10 @@ impl Check for ReassignmentsEnd {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Phase;
+
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_move_ends_with_the_last_new_replica() {

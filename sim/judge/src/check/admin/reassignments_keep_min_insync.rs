@@ -58,7 +58,7 @@ impl Check for ReassignmentsKeepMinInsync {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_replica_goes_only_if_enough_stay_in_sync() {

@@ -1,7 +1,7 @@
 //! Do the controllers learn of a log directory that has failed? (`L-dir`)
 
 use super::{Check, Coordination, Finding, Scene, Unsettled, Violation, declare};
-use crate::judge::state::DirectoryTrouble;
+use crate::state::DirectoryTrouble;
 
 declare! {
     liveness(failed_directories_are_noticed, "L-dir").only_under(Coordination::KRaft);
@@ -37,8 +37,10 @@ impl Check for FailedDirectoriesAreNoticed {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Phase;
+
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn the_metadata_loses_the_directory_and_its_replica() {

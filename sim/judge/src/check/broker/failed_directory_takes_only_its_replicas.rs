@@ -48,7 +48,7 @@ impl Check for FailedDirectoryTakesOnlyItsReplicas {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_a_replica_on_the_failed_disk_goes_offline_and_stays_so() {

@@ -21,7 +21,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, Rest, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
 
 declare! {
     safety(fetches_are_served, "WB-Fetch").early();
@@ -293,7 +293,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::monitor::testing::Script;
+    use crate::monitor::testing::Script;
 
     fn fetch(min_bytes: u32) -> FetchRequest {
         let partition = TopicPartition::METADATA.into();

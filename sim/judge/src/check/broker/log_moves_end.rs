@@ -1,7 +1,7 @@
 //! Does every move between log directories end? (`L-log-move`)
 
 use super::{Check, Coordination, Finding, Scene, Unsettled, Violation, declare};
-use crate::judge::state::DirectoryTrouble;
+use crate::state::DirectoryTrouble;
 
 declare! {
     liveness(log_moves_end, "L-log-move").only_under(Coordination::KRaft);
@@ -41,8 +41,10 @@ impl Check for LogMovesEnd {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Phase;
+
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn the_copy_ends_and_the_metadata_has_its_directory() {

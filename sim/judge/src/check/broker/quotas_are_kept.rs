@@ -184,7 +184,7 @@ mod tests {
     use trial_model::protocol::ApiKey;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// What the check finds if a client with 1,000 bytes a second sends so many bytes at these times, and must wait so long.
     fn found(requests: &[(u64, u64, u64)]) -> Vec<Finding> {

@@ -8,13 +8,13 @@ use trial_model::{
     protocol::{ApiKey, ErrorCode, Request, Response},
     units::NodeId,
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{
     Answer, Callers, Finding, Found, Inside, Inspect, Name, Outside, Violation,
     accepted_requests_take_effect::{OF_GROUPS, OF_METADATA, decided_from, has_rival, partition, partitions},
     declare,
 };
-use crate::trace::world_event::WorldEvent;
 
 declare! {
     safety(refusals_have_a_cause, "WB-Refusal").early();

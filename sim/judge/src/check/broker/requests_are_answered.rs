@@ -20,15 +20,13 @@ use trial_model::{
     transaction::TRANSACTIONS_TOPIC,
     units::{CorrelationId, GroupId, MemberId, NodeId, NodeRole, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Rest, Violation, declare};
 use crate::{
-    judge::{
-        outside::MARGIN,
-        overdue::Overdue,
-        requests::{Content, OpenRequest},
-    },
-    trace::world_event::WorldEvent,
+    outside::MARGIN,
+    overdue::Overdue,
+    requests::{Content, OpenRequest},
 };
 
 declare! {

@@ -17,7 +17,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, Rest, declare};
-use crate::judge::{
+use crate::{
     monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step, control_plane::with_control_plane},
     overdue::Overdue,
 };
@@ -360,7 +360,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::{
+    use crate::{
         monitor::testing::{Script, metadata},
         testing::set,
     };

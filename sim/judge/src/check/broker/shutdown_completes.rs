@@ -45,12 +45,10 @@ impl Check for ShutdownCompletes {
 #[cfg(test)]
 mod tests {
     use trial_model::event::{BrokerState, Event, HaltReason};
+    use trial_trace::world_event::{Phase, Stop};
 
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     #[test]
     fn a_shutdown_that_hangs_is_reported() {

@@ -15,7 +15,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, Sent, Step};
 
 declare! {
     safety(client_state_is_valid, "WB-ClientState").early();

@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
 
 declare! {
     safety(clients_keep_their_pace, "WB-Pace").early();
@@ -256,7 +256,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::monitor::testing::{Script, metadata};
+    use crate::monitor::testing::{Script, metadata};
 
     fn consumer() -> Script {
         Script::new(check(), Role::Consumer(ConsumerConfig::default()))

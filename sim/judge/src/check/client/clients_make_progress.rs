@@ -8,17 +8,15 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::{Phase, WorldEvent};
 
 use super::{
     Check, ClientInfo, Finding, Found, Hears, Label, Scene, Violation, WorkPlan, WorkResult, declare,
     writes_complete::is_healthy,
 };
 use crate::{
-    judge::{
-        state::Lookup,
-        unread::{UnreadRecord, unread_by, unread_by_group},
-    },
-    trace::world_event::{Phase, WorldEvent},
+    state::Lookup,
+    unread::{UnreadRecord, unread_by, unread_by_group},
 };
 
 declare! {
@@ -589,7 +587,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn fails(bench: &mut Bench, error: ErrorCode) {
         let (tag, partition) = (RecordTag(1), Some(P));
@@ -807,7 +805,7 @@ mod tests {
         for (down, fired) in [(5, 0), (0, 1)] {
             let mut bench = at_work(P1, WorkResult::Answer);
             is_done(bench.wait(21), None);
-            bench.stop(P1, crate::trace::world_event::Stop::Crash).wait(down).start(P1);
+            bench.stop(P1, trial_trace::world_event::Stop::Crash).wait(down).start(P1);
             assert_eq!(bench.wait(120).fired(), fired, "down for {down} s");
         }
     }

@@ -1,11 +1,13 @@
 //! Has some consumer read every acknowledged record by the end of the run? (`BB-unseen`)
 
+use trial_trace::world_event::Phase;
+
 use super::{
     Check, Finding, Found, Label, Name, Scene, Violation,
     acked_records_are_readable::{is_binding, is_lost},
     declare,
 };
-use crate::{judge::history::SentRecord, trace::world_event::Phase};
+use crate::history::SentRecord;
 
 declare! {
     safety(acked_records_are_read, "BB-unseen");
@@ -86,8 +88,10 @@ impl Check for AckedRecordsAreRead {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Phase;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn an_unread_acknowledged_record_is_reported() {

@@ -11,7 +11,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(consumers_notice_truncation, "BB-Truncation");
@@ -82,7 +82,7 @@ mod tests {
     use trial_model::time::Timestamp;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn read(offset: u64, epoch: u32) -> Event {
         let (value, timestamp) = (value(P1, offset), Timestamp(0));

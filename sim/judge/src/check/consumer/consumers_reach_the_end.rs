@@ -6,17 +6,15 @@ use trial_model::{
     event::{Event, EventKind, ReadFailure},
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::{Phase, WorldEvent};
 
 use super::{
     Check, Cited, ClientKind, Finding, Found, Hears, Label, Scene, Violation, acked_records_are_read::is_due,
     declare, partitions_have_leaders::is_led,
 };
 use crate::{
-    judge::{
-        lag::Lag,
-        state::{Lookup, Partition},
-    },
-    trace::world_event::{Phase, WorldEvent},
+    lag::Lag,
+    state::{Lookup, Partition},
 };
 
 declare! {
@@ -208,9 +206,10 @@ impl ConsumersReachTheEnd {
 mod tests {
 
     use trial_model::event::Event;
+    use trial_trace::world_event::Phase;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_consumer_that_reads_nothing_is_reported() {

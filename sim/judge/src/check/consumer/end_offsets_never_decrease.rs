@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(end_offsets_never_decrease, "BB-endoffset");
@@ -98,9 +98,10 @@ impl Check for EndOffsetsNeverDecrease {
 #[cfg(test)]
 mod tests {
     use trial_model::{event::Event, units::Offset};
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     /// An answer to a request that was sent after `asked_after` other answers.
     fn answered(offset: u64, asked_after: u64) -> Event {

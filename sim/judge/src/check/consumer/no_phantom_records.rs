@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::history::SendOutcome;
+use crate::history::SendOutcome;
 
 declare! {
     safety(no_phantom_records, "BB-phantom").without_log_lines();
@@ -70,7 +70,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn failed(tag: u64, maybe_written: bool) -> Event {
         let (tag, error) = (RecordTag(tag), ErrorCode::RequestTimedOut);

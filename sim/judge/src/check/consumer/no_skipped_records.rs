@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::history::SentRecord;
+use crate::history::SentRecord;
 
 declare! {
     safety(no_skipped_records, "BB-poll-skip");
@@ -122,7 +122,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn three_read() -> Bench {
         let mut bench = Bench::of(INFO.name);

@@ -71,7 +71,7 @@ fn losses(
 mod tests {
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn two_records_at_one_offset_are_reported() {

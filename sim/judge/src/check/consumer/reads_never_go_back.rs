@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::excuse::MovesByName;
+use crate::excuse::MovesByName;
 
 declare! {
     safety(reads_never_go_back, "BB-nonmono");
@@ -56,9 +56,10 @@ impl Check for ReadsNeverGoBack {
 #[cfg(test)]
 mod tests {
     use trial_model::event::Event;
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn reading_an_offset_again_is_reported() {

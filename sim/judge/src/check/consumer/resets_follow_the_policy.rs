@@ -12,7 +12,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::{Lookup, Partition};
+use crate::state::{Lookup, Partition};
 
 declare! {
     safety(resets_follow_the_policy, "BB-reset");
@@ -159,7 +159,7 @@ fn is_whole(scene: Scene<'_>, partition: &Partition) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Whether a reset to `to` is reported. The log has the records 1 and 2.
     fn is_wrong(policy: AutoOffsetReset, to: u64) -> bool {

@@ -80,11 +80,10 @@ impl Check for BrokersAreUnfenced {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::{Phase, Stop};
+
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     #[test]
     fn a_broker_that_stays_fenced_is_reported() {

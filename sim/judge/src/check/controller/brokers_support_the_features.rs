@@ -34,7 +34,7 @@ impl Check for BrokersSupportTheFeatures {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn an_old_broker_serves_only_with_old_levels() {

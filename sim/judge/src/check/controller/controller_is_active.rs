@@ -53,9 +53,10 @@ fn on_zookeeper(scene: Scene<'_>) -> Option<Violation> {
 #[cfg(test)]
 mod tests {
     use trial_model::{event::Event, units::LeaderEpoch};
+    use trial_trace::world_event::Phase;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_leader_that_resigned_as_controller_is_not_at_rest() {

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
-use crate::judge::state::Partition;
+use crate::state::Partition;
 
 declare! {
     safety(controller_state_is_valid, "WB-Controller");
@@ -231,7 +231,7 @@ mod tests {
     use trial_model::event::Event;
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_fenced_broker_in_the_isr_is_reported() {

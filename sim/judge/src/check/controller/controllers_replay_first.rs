@@ -43,7 +43,7 @@ mod tests {
     use trial_model::units::{LeaderEpoch, Offset};
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_controller_must_have_replayed_its_last_record() {

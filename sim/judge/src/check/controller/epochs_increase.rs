@@ -142,7 +142,7 @@ mod tests {
     use trial_model::event::Event;
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_reused_leader_epoch_is_reported() {

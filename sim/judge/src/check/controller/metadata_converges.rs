@@ -5,7 +5,7 @@ use trial_model::units::{NodeId, Offset};
 use trial_model::protocol::ApiKey;
 
 use super::{Check, Coordination, Finding, Found, Hears, Label, Scene, Violation, Wait, declare};
-use crate::judge::lag::Lag;
+use crate::lag::Lag;
 
 declare! {
     liveness(metadata_converges, "L-meta").only_under(Coordination::KRaft);
@@ -67,9 +67,10 @@ mod tests {
         event::Event,
         units::{LeaderEpoch, Offset},
     };
+    use trial_trace::world_event::Phase;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     fn applied(end: u64) -> Event {
         Event::MetadataApplied {

@@ -69,7 +69,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn applied(end: u64, fingerprint: u64) -> Event {
         Event::MetadataApplied { end: Offset(end), epoch: LeaderEpoch(1), fingerprint, from_snapshot: false }

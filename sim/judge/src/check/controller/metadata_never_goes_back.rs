@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
-use crate::judge::state::{Lookup, PerNodePartition};
+use crate::state::{Lookup, PerNodePartition};
 
 declare! {
     safety(metadata_never_goes_back, "WB-MetaMono");
@@ -115,9 +115,10 @@ mod tests {
         event::Event,
         units::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition},
     };
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     fn applied(end: u64) -> Event {
         Event::MetadataApplied {

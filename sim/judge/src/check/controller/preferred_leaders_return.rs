@@ -6,12 +6,10 @@ use trial_model::{
     controller::{ActiveController, image::PartitionImage},
     units::{LeaderEpoch, NodeId, NodeRole, PartitionEpoch, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Rest, Violation, declare};
-use crate::{
-    judge::{outside::MARGIN, overdue::Overdue},
-    trace::world_event::WorldEvent,
-};
+use crate::{outside::MARGIN, overdue::Overdue};
 
 declare! {
     safety(preferred_leaders_return, "WB-Balance").early();

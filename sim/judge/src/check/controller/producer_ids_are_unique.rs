@@ -80,7 +80,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn given(id: u64) -> Event {
         Event::ProducerIdGiven { id: ProducerId(id), epoch: ProducerEpoch(0), to: P1 }

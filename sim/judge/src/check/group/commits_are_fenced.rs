@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::groups::Group;
+use crate::state::groups::Group;
 
 declare! {
     safety(commits_are_fenced, "WB-CommitFence").about_groups();
@@ -95,7 +95,7 @@ mod tests {
     use trial_model::event::GroupState;
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_commit_of_an_old_generation_is_reported() {

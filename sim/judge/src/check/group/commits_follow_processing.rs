@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::{Lookup, Partition};
+use crate::state::{Lookup, Partition};
 
 declare! {
     safety(commits_follow_processing, "BB-alo").about_groups();
@@ -125,7 +125,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn committing_unprocessed_records_is_reported() {

@@ -76,7 +76,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn committed() -> Bench {
         let mut bench = Bench::of(INFO.name);

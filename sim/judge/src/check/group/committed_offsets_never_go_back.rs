@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::groups::Commit;
+use crate::state::groups::Commit;
 
 declare! {
     safety(committed_offsets_never_go_back, "BB-commit-regress").about_groups();
@@ -74,7 +74,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn committed() -> Bench {
         let mut bench = Bench::of(INFO.name);

@@ -18,7 +18,7 @@ use trial_model::{
 };
 
 use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
-use crate::judge::replayed::ReplayedLogs;
+use crate::replayed::ReplayedLogs;
 
 declare! {
     safety(coordinator_state_matches_log, "WB-CoordReplay").about_groups();

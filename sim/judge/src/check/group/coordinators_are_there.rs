@@ -54,8 +54,10 @@ impl Check for CoordinatorsAreThere {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Phase;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_partition_without_a_coordinator_is_reported() {

@@ -64,7 +64,7 @@ mod tests {
     use trial_model::event::{Event, MembershipEnd};
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn fenced(bench: &mut Bench) {
         let (group, why) = (GROUP.into(), MembershipEnd::InstanceFenced);

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(generations_only_grow, "WB-GenMono").about_groups();
@@ -119,7 +119,7 @@ mod tests {
     use trial_model::event::GroupState;
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn going_back_is_reported() {

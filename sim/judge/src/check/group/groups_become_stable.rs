@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Check, ClientInfo, Finding, Label, Scene, Violation, Wait, declare};
-use crate::judge::state::groups::Group;
+use crate::state::groups::Group;
 
 declare! {
     liveness(groups_become_stable, "L-group").about_groups().waiting_for_clients();
@@ -220,9 +220,10 @@ fn orphan(
 mod tests {
 
     use trial_model::event::GroupState;
+    use trial_trace::world_event::Phase;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     fn settled() -> Bench {
         let mut bench = Bench::of(INFO.name).begun();
@@ -246,12 +247,12 @@ mod tests {
     #[test]
     fn a_diverged_coordinator_must_assign_every_partition_in_its_next_rebalance() {
         use trial_model::{event::Event, units::LeaderEpoch};
-        let reads_log = |setup: &mut crate::judge::setup::JudgeSetup| {
+        let reads_log = |setup: &mut crate::setup::JudgeSetup| {
             setup.clients[1].member.as_mut().unwrap().topics = vec!["__consumer_offsets".into()];
         };
         let mut bench = Bench::with(INFO.name, reads_log).begun();
         bench.named("__consumer_offsets").replicated(0, 1, 7, &[2, 3]).hw(1, 1, 1, &[1, 2, 3]);
-        bench.stop(b(1), crate::trace::world_event::Stop::PowerLoss).start(b(1));
+        bench.stop(b(1), trial_trace::world_event::Stop::PowerLoss).start(b(1));
         bench.recovered(1, 0, None).append(b(1), Leader, 0, 1, 9).join(1);
         bench.elect(1, 4, &[1, 2, 3]).leads(1, 4);
         joins_as_leader(&mut bench);

@@ -4,9 +4,10 @@ use trial_model::{
     event::{CommitReason, Event, EventKind, SeekReason},
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
+use crate::state::Lookup;
 
 declare! {
     safety(groups_begin_where_they_committed, "BB-dup-processing").about_groups();
@@ -208,7 +209,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn moved(from: Option<u64>, to: u64, why: SeekReason) -> Event {
         Event::PositionMoved { partition: P, from: from.map(Offset), to: Offset(to), why }

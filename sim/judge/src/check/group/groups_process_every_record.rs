@@ -3,7 +3,7 @@
 use trial_model::units::{GroupId, Offset};
 
 use super::{Check, ClientInfo, Finding, Found, Label, Name, Scene, Violation, declare};
-use crate::judge::state::groups::{Commit, Group, GroupProgress};
+use crate::state::groups::{Commit, Group, GroupProgress};
 
 declare! {
     safety(groups_process_every_record, "BB-alo-end");
@@ -94,12 +94,11 @@ mod tests {
         event::{Event, GroupState, SeekReason},
         units::Offset,
     };
+    use trial_scenario::damage::Damage;
+    use trial_trace::{stored::DamageDone, world_event::WorldEvent};
 
     use super::INFO;
-    use crate::{
-        judge::testing::*, scenario::damage::Damage, trace::stored::DamageDone,
-        trace::world_event::WorldEvent,
-    };
+    use crate::testing::*;
 
     /// Three records, of which a group member has processed the first.
     fn begun() -> Bench {

@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, Rest, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
 
 declare! {
     safety(members_expire_on_time, "WB-Expiry").about_groups().early();

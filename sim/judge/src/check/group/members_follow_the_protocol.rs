@@ -25,7 +25,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
 
 declare! {
     safety(members_follow_the_protocol, "WB-Member").about_groups().early();
@@ -514,7 +514,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::monitor::testing::{Script, metadata};
+    use crate::monitor::testing::{Script, metadata};
 
     /// It has found its coordinator, and has joined generation 1.
     fn member() -> Script {

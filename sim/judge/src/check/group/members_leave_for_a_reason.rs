@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(members_leave_for_a_reason, "WB-Session").about_groups();
@@ -89,9 +89,10 @@ impl Check for MembersLeaveForAReason {
 #[cfg(test)]
 mod tests {
     use trial_model::event::GroupState;
+    use trial_trace::world_event::WorldEvent;
 
     use super::*;
-    use crate::{judge::testing::*, trace::world_event::WorldEvent};
+    use crate::testing::*;
 
     fn removed(why: RemovalReason, before: impl FnOnce(&mut Bench)) -> u64 {
         let mut bench = Bench::of(INFO.name).begun();

@@ -43,7 +43,7 @@ impl Check for OneCoordinatorPerGroup {
                 });
             }
             Event::OffsetAccepted { group, by, coordinator, .. } => {
-                let serves = |it: &&crate::judge::state::groups::CoordinatorState| {
+                let serves = |it: &&crate::state::groups::CoordinatorState| {
                     it.partition == *by && it.epoch == *coordinator && it.node == node && it.until.is_none()
                 };
                 if hosted.iter().any(|it| serves(&it)) {
@@ -71,7 +71,7 @@ impl Check for OneCoordinatorPerGroup {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn two_coordinators_in_one_epoch_are_reported() {

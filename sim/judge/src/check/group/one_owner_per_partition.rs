@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::groups::OwnedPartitions;
+use crate::state::groups::OwnedPartitions;
 
 declare! {
     safety(one_owner_per_partition, "WB-TwoOwners").about_groups();
@@ -132,9 +132,10 @@ fn must_differ(scene: Scene<'_>, mine: &OwnedPartitions, other: &OwnedPartitions
 #[cfg(test)]
 mod tests {
     use trial_model::event::GroupState;
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     fn both(generation: i32) -> Bench {
         let mut bench = Bench::of(INFO.name);

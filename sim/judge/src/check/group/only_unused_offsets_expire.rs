@@ -77,7 +77,7 @@ mod tests {
     use trial_model::event::BrokerState;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The offset expires so many seconds after its commit. It may after 60.
     fn expires(seconds: u64, is_empty: bool, restarts: bool) -> u64 {

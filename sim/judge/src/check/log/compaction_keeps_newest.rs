@@ -17,9 +17,10 @@ use trial_model::{
     time::Timestamp,
     units::{LeaderEpoch, NodeId, NodeSet, Offset, ProducerId, TopicPartition},
 };
+use trial_trace::{stored::DiskFiles, world_event::WorldEvent};
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Violation, declare};
-use crate::{judge::state::Lookup, trace::stored::DiskFiles, trace::world_event::WorldEvent};
+use crate::state::Lookup;
 
 declare! {
     safety(compaction_keeps_newest, "WB-Compaction");

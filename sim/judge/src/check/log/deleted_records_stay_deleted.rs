@@ -7,9 +7,9 @@ use trial_model::{
     event::{Event, EventKind, HaltReason, LogStartReason},
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::{Stop, WorldEvent};
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::trace::world_event::{Stop, WorldEvent};
 
 declare! {
     safety(deleted_records_stay_deleted, "WB-LogStart");
@@ -89,7 +89,7 @@ impl Check for DeletedRecordsStayDeleted {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn restarts(how: Stop, start: u64) -> u64 {
         let mut bench = Bench::of(INFO.name).begun();

@@ -8,12 +8,10 @@ use trial_model::{
     time::Instant,
     units::{LeaderEpoch, NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Violation, declare};
-use crate::{
-    judge::{excuse::EPOCHS_GO_BACK, outside::MARGIN, state::Lookup},
-    trace::world_event::WorldEvent,
-};
+use crate::{excuse::EPOCHS_GO_BACK, outside::MARGIN, state::Lookup};
 
 declare! {
     safety(epoch_cache_matches_log, "WB-EpochCache");
@@ -520,8 +518,7 @@ mod tests {
             (2, &[2, 1], &[(0, 0), (1, 2)], Some((Offset(1), EPOCHS_GO_BACK))),
             (2, &[2, 1], &[(1, 2)], None),
         ] {
-            let (mut check, node, id) =
-                (EpochCacheMatchesLog::default(), NodeId(1), crate::judge::testing::P);
+            let (mut check, node, id) = (EpochCacheMatchesLog::default(), NodeId(1), crate::testing::P);
             check.take(node, &appended(id, 0, 0));
             let starts = check.logs.entry((node, id)).or_default();
             (starts.led, starts.recovered) = (Some(LeaderEpoch(led)), Some(Offset(1)));
@@ -536,12 +533,11 @@ mod tests {
     #[test]
     fn a_log_with_a_damaged_epochs_file_is_not_compared() {
         for is_damaged in [true, false] {
-            let (mut check, node, id) =
-                (EpochCacheMatchesLog::default(), NodeId(1), crate::judge::testing::P);
+            let (mut check, node, id) = (EpochCacheMatchesLog::default(), NodeId(1), crate::testing::P);
             check.take(node, &appended(id, 0, 1));
             let hit = Some((trial_model::disk::FileName::of_log(id, FileKind::LeaderEpochs), 0));
-            let damage = crate::scenario::damage::Damage::ByteMissing;
-            let done = Some(crate::trace::stored::DamageDone { damage, records: None });
+            let damage = trial_scenario::damage::Damage::ByteMissing;
+            let done = Some(trial_trace::stored::DamageDone { damage, records: None });
             if is_damaged {
                 check.world(&WorldEvent::DiskDamaged { node, hit, done });
             }
@@ -562,7 +558,7 @@ mod tests {
 
     #[test]
     fn events_give_the_start_of_every_epoch() {
-        let (mut check, node, id) = (EpochCacheMatchesLog::default(), NodeId(1), crate::judge::testing::P);
+        let (mut check, node, id) = (EpochCacheMatchesLog::default(), NodeId(1), crate::testing::P);
         let appended = |base: u64, epoch: u32| appended(id, base, epoch);
         let (start, end, clean, cut, last_epoch, last_crc) = (Offset(0), Offset(1), false, 0, None, None);
         for event in [
@@ -606,8 +602,7 @@ mod tests {
 
     /// Whether the epochs of a log of five records are known after a truncation from `from` to `to` and a recovery.
     fn known(from: u64, to: u64, recovered: std::ops::Range<u64>) -> bool {
-        let (mut check, node, partition) =
-            (EpochCacheMatchesLog::default(), NodeId(1), crate::judge::testing::P);
+        let (mut check, node, partition) = (EpochCacheMatchesLog::default(), NodeId(1), crate::testing::P);
         check.logs.insert((node, partition), EpochStarts { end: Offset(from), ..EpochStarts::default() });
         let (why, high_watermark) = (trial_model::event::TruncateReason::Diverged, Offset(0));
         let (start, end) = (Offset(recovered.start), Offset(recovered.end));
@@ -661,8 +656,7 @@ mod tests {
 
     #[test]
     fn gaps_in_compacted_and_copied_logs_are_known() {
-        let (mut check, node, partition) =
-            (EpochCacheMatchesLog::default(), NodeId(1), crate::judge::testing::P);
+        let (mut check, node, partition) = (EpochCacheMatchesLog::default(), NodeId(1), crate::testing::P);
         let key = (node, partition);
         let why = trial_model::event::LogStartReason::Retention;
         let (from, to) = (Offset(0), Offset(3));

@@ -15,13 +15,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
+use trial_trace::{
+    stored::DiskFiles,
+    world_event::{Stop, WorldEvent},
+};
 
 use super::{Finding, Found, Inside, Inspect, Label, Name, Rest, Violation, declare};
-use crate::{
-    judge::layouts::is_well_formed,
-    trace::stored::DiskFiles,
-    trace::world_event::{Stop, WorldEvent},
-};
+use crate::layouts::is_well_formed;
 
 declare! {
     safety(files_match_logs, "WB-Files").early();

@@ -4,9 +4,9 @@ use trial_model::{
     event::{Event, EventKind, ReplicaRole},
     machine::HaltReason,
 };
+use trial_trace::world_event::Stop;
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::trace::world_event::Stop;
 
 declare! {
     safety(log_offsets_increase, "WB-LogShape");
@@ -95,7 +95,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn an_offset_used_twice_is_reported() {

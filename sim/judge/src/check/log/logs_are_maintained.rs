@@ -17,15 +17,12 @@ use trial_model::{
     time::{Now, Timestamp},
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_trace::{stored::DiskFiles, world_event::WorldEvent};
 
 use super::{
     Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Rest, ShownLog, Violation, declare,
 };
-use crate::{
-    judge::{outside::MARGIN, overdue::Overdue},
-    trace::stored::DiskFiles,
-    trace::world_event::WorldEvent,
-};
+use crate::{outside::MARGIN, overdue::Overdue};
 
 declare! {
     safety(logs_are_maintained, "WB-Chores").early();
@@ -296,7 +293,7 @@ mod tests {
     use trial_model::time::Instant;
 
     use super::*;
-    use crate::judge::testing::{P, b};
+    use crate::testing::{P, b};
 
     #[test]
     fn only_a_high_watermark_that_falls_to_the_saved_one_ends_the_chore() {

@@ -13,7 +13,7 @@ use trial_model::{
 };
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Name, Outside, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(only_old_records_expire, "WB-Retention");

@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(only_retries_are_duplicates, "WB-Dedup").early();
@@ -146,7 +146,7 @@ impl Check for OnlyRetriesAreDuplicates {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_batch_of_another_producer_epoch_is_no_retry() {

@@ -8,10 +8,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, ProducerEpoch, ProducerId, Sequence, TopicPartition},
 };
+use trial_trace::clock::EPOCH;
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::{LoggedBatch, Lookup, Partition};
-use crate::trace::clock::EPOCH;
+use crate::state::{LoggedBatch, Lookup, Partition};
 
 declare! {
     safety(producer_state_matches_log, "WB-Producer");
@@ -178,7 +178,7 @@ mod tests {
     use trial_model::{event::LogStartReason, units::LeaderEpoch};
 
     use super::{Event, INFO, Offset};
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn commit(bench: &mut Bench, base: u64, epoch: u16, sequence: u32) {
         let crc = base as u32;

@@ -18,11 +18,12 @@ use trial_model::{
     time::{Instant, Now, Timestamp},
     units::{NodeId, NodeSet, Offset, ProducerId, Sequence, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{
     Callers, Exchange, Finding, Found, Inside, Inspect, Label, Name, Outside, ShownLog, Violation, declare,
 };
-use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
+use crate::state::Lookup;
 
 declare! {
     safety(producers_are_remembered, "WB-ProducerMemory");

@@ -12,9 +12,9 @@ use trial_model::{
     time::Timestamp,
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Answer, Callers, Finding, Found, Inside, Inspect, Name, Outside, Rest, Violation, declare};
-use crate::trace::world_event::WorldEvent;
 
 declare! {
     safety(records_are_found_by_time, "WB-Time").early();

@@ -6,12 +6,10 @@ use trial_model::{
     event::{BrokerState, Event, EventKind, HaltReason},
     units::{LeaderEpoch, NodeId, NodeSet, Offset, TopicPartition},
 };
+use trial_trace::world_event::{Stop, WorldEvent};
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
-use crate::{
-    judge::state::{Lookup, Partition, Replica},
-    trace::world_event::{Stop, WorldEvent},
-};
+use crate::state::{Lookup, Partition, Replica};
 
 declare! {
     safety(recovery_keeps_flushed, "WB-Recovery");
@@ -188,8 +186,10 @@ fn how(ended: Stop) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     fn two_records() -> Bench {
         let mut bench = Bench::of(INFO.name).begun();

@@ -6,14 +6,14 @@ use trial_model::{
     log::{Segment, checkpoints::decode_offsets},
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
+use trial_scenario::damage::Damage;
+use trial_trace::{
+    stored::{DiskFiles, whole_batches},
+    world_event::WorldEvent,
+};
 
 use super::{Finding, Found, Inside, Inspect, Label, Name, Violation, declare};
-use crate::{
-    judge::state::Lookup,
-    scenario::damage::Damage,
-    trace::stored::{DiskFiles, whole_batches},
-    trace::world_event::WorldEvent,
-};
+use crate::state::Lookup;
 
 declare! {
     safety(recovery_keeps_undamaged, "WB-Damage");
@@ -275,9 +275,10 @@ mod tests {
         time::Timestamp,
         units::{LeaderEpoch, TopicId},
     };
+    use trial_scenario::damage::Damage;
+    use trial_trace::stored::DamageDone;
 
     use super::*;
-    use crate::{scenario::damage::Damage, trace::stored::DamageDone};
 
     const ID: TopicPartition = TopicPartition::new(TopicId(7), 0);
 

@@ -9,12 +9,10 @@ use trial_model::{
     time::Instant,
     units::GroupId,
 };
+use trial_trace::{names::MIRROR, world_event::WorldEvent};
 
 use super::{Check, Finding, Found, Hears, Label, Scene, Violation, declare};
-use crate::{
-    judge::totals::Books,
-    trace::{names::MIRROR, world_event::WorldEvent},
-};
+use crate::totals::Books;
 
 declare! {
     safety(mirror_keeps_up, "WB-MirrorPace").early();
@@ -163,7 +161,7 @@ mod tests {
     use trial_model::{event::Payload, units::Offset};
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn an_acknowledged_copy_is_stored_within_the_interval() {

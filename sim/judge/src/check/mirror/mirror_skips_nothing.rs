@@ -7,9 +7,9 @@ use trial_model::{
     protocol::TopicName,
     units::Offset,
 };
+use trial_trace::{names::MIRROR, world_event::WorldEvent};
 
 use super::{Check, Finding, Found, Hears, Label, Scene, Violation, declare};
-use crate::{trace::names::MIRROR, trace::world_event::WorldEvent};
 
 declare! {
     safety(mirror_skips_nothing, "WB-MirrorGap");
@@ -105,7 +105,7 @@ mod tests {
     use trial_model::event::Payload;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The records 0, 2 and 4 of the source are copied to 0, 1 and 2. The copy of 6 is not acknowledged.
     fn copied() -> Bench {

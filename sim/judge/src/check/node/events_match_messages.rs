@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, Rest, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, Step};
+use crate::monitor::{Breach, InFlight, Process, Step};
 
 declare! {
     safety(events_match_messages, "WB-Reported").early();
@@ -186,7 +186,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::monitor::testing::Script;
+    use crate::monitor::testing::Script;
 
     #[test]
     fn each_message_needs_an_event_of_its_own() {

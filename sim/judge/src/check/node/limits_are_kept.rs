@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Finding, Found, Inside, Inspect, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, ROUNDING, Route, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Route, Sent, Step};
 
 declare! {
     safety(limits_are_kept, "WB-Limit").early();
@@ -270,7 +270,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::monitor::testing::{Script, metadata};
+    use crate::monitor::testing::{Script, metadata};
 
     fn producer() -> Script {
         Script::new(check(), Role::Producer(ProducerConfig::default()))

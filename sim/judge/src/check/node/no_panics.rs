@@ -34,7 +34,7 @@ impl Check for NoPanics {}
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_panic_is_a_violation() {

@@ -1,7 +1,7 @@
 //! Does every node do the work for which it asks to be woken? (`WB-Spin`)
 
 use super::{Finding, Found, Inside, Inspect, Name, Violation, declare};
-use crate::judge::inspector::SPIN;
+use crate::inspector::SPIN;
 
 declare! {
     safety(nodes_do_not_spin, "WB-Spin");

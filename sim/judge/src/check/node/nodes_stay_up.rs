@@ -8,9 +8,9 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_trace::world_event::Stop;
 
 use super::{Check, Finding, Found, Hears, Label, Scene, Unsettled, Violation, declare};
-use crate::trace::world_event::Stop;
 
 declare! {
     liveness(nodes_stay_up, "L-up");
@@ -91,12 +91,10 @@ mod tests {
         disk::DiskError,
         event::{Event, HaltReason},
     };
+    use trial_trace::world_event::{Phase, Stop};
 
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     fn fails(bench: &mut Bench) {
         let file = "orders-0/00000000000000000000.log".into();

@@ -12,7 +12,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, Rest, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, ROUNDING, Route, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Route, Sent, Step};
 
 declare! {
     safety(requests_time_out, "WB-Timeout").early();
@@ -174,7 +174,7 @@ mod tests {
     use trial_model::{machine::command::NodeCommand, protocol::ErrorCode};
 
     use super::*;
-    use crate::judge::monitor::testing::{Script, metadata};
+    use crate::monitor::testing::{Script, metadata};
 
     fn asking() -> Script {
         Script::new(check(), Role::Admin).asks(metadata()).wait(1_000)

@@ -77,7 +77,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn answered(acks: Acks, isr: &[u32], error: Option<ErrorCode>) -> Event {
         let (base, end) = (Some(Offset(0)), Some(Offset(1)));

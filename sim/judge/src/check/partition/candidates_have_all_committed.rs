@@ -10,7 +10,7 @@ use super::{
     Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare,
     leader_has_all_committed::moved,
 };
-use crate::judge::state::{Lookup, Partition};
+use crate::state::{Lookup, Partition};
 
 declare! {
     safety(candidates_have_all_committed, "WB-LCC");
@@ -177,9 +177,10 @@ mod tests {
         event::{Event, LogStartReason},
         units::Offset,
     };
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn an_isr_member_without_a_committed_record_is_reported() {

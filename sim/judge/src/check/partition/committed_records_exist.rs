@@ -1,10 +1,11 @@
 //! Does some replica have all committed records? (`WB-NoLoss`)
 
 use trial_model::event::{Event, EventKind};
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 
-use crate::{judge::state::Partition, trace::world_event::WorldEvent};
+use crate::state::Partition;
 
 declare! {
     safety(committed_records_exist, "WB-NoLoss");
@@ -71,8 +72,10 @@ fn look(scene: Scene<'_>, partition: &Partition, found: &mut Found) {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn disks_that_lost_records_before_the_commit_count() {

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::{CommittedLog, Lookup};
+use crate::state::{CommittedLog, Lookup};
 
 declare! {
     safety(epoch_and_offset_name_one_record, "WB-UniqueEO");
@@ -106,8 +106,10 @@ fn prune(names: &mut KnownBatches, committed_log: &CommittedLog) {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::{Event, INFO, LeaderEpoch, Offset};
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn reusing_offsets_in_the_same_epoch_is_reported() {

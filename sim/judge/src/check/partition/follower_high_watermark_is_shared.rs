@@ -60,7 +60,7 @@ impl Check for FollowerHighWatermarkIsShared {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_high_watermark_above_the_leaders_is_reported() {

@@ -90,7 +90,7 @@ fn tell(scene: Scene<'_>, id: TopicPartition, found: &mut Found, finding: Findin
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_leaders_high_watermark_that_goes_back_is_reported() {

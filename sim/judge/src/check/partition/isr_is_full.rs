@@ -113,12 +113,10 @@ impl Check for IsrIsFull {
 #[cfg(test)]
 mod tests {
     use trial_model::protocol::ErrorCode;
+    use trial_trace::world_event::{Phase, Stop};
 
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     #[test]
     fn a_replica_that_stays_out_of_the_isr_is_reported() {

@@ -93,8 +93,10 @@ impl Check for IsrMembersAgree {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn a_counted_replica_with_another_record_is_reported() {

@@ -60,7 +60,7 @@ mod tests {
     use trial_model::units::{LeaderEpoch, PartitionEpoch};
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// Broker 2 takes over with one record, and proposes broker 3.
     fn fired(copied_by: &[u32]) -> u64 {

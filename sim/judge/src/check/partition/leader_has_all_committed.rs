@@ -117,10 +117,7 @@ impl Check for LeaderHasAllCommitted {
 }
 
 /// The last commit, for a report: `: broker-1 in epoch 4 at 3.066s on {1,2}`.
-pub(super) fn moved(
-    partition: &crate::judge::state::Partition,
-    n: &dyn trial_model::event::EventNames,
-) -> String {
+pub(super) fn moved(partition: &crate::state::Partition, n: &dyn trial_model::event::EventNames) -> String {
     partition.moved.as_ref().map_or(String::new(), |moved| {
         format!(": {} in epoch {} at {}s on {}", Name(n, moved.node), moved.epoch, moved.at, moved.counted)
     })
@@ -129,8 +126,10 @@ pub(super) fn moved(
 #[cfg(test)]
 mod tests {
 
+    use trial_trace::world_event::Stop;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn a_leader_without_a_committed_record_is_reported() {

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Coordination, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(leaders_adopt_committed_isr, "WB-IsrAdopted").only_under(Coordination::KRaft).early();
@@ -64,7 +64,7 @@ impl Check for LeadersAdoptCommittedIsr {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn the_isr_must_be_that_of_its_partition_epoch() {

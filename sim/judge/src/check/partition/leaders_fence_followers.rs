@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(leaders_fence_followers, "WB-Fencing");
@@ -71,7 +71,7 @@ mod tests {
     use trial_model::units::Offset;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn serves(bench: &mut Bench, epoch: u32) -> u64 {
         let (from, end, epoch) = (Offset(0), Offset(1), LeaderEpoch(epoch));

@@ -99,7 +99,7 @@ mod tests {
     use trial_model::units::Offset;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn appended(role: ReplicaRole, epoch: u32) -> Event {
         Event::Appended {

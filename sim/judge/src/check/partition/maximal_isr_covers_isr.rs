@@ -66,7 +66,7 @@ impl Check for MaximalIsrCoversIsr {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_leader_that_ignores_an_isr_member_is_reported() {

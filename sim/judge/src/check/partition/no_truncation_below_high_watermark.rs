@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(no_truncation_below_high_watermark, "WB-NoTruncBelowHW");
@@ -178,12 +178,11 @@ mod tests {
         event::{Event, QuorumRole, TruncateReason},
         units::{Offset, TopicPartition},
     };
+    use trial_scenario::damage::Damage;
+    use trial_trace::{stored::DamageDone, world_event::WorldEvent};
 
     use super::INFO;
-    use crate::{
-        judge::testing::*, scenario::damage::Damage, trace::stored::DamageDone,
-        trace::world_event::WorldEvent,
-    };
+    use crate::testing::*;
 
     #[test]
     fn a_replica_that_does_not_know_the_committing_epoch_may_truncate_the_record() {

@@ -4,9 +4,9 @@ use trial_model::{
     event::{Event, EventKind},
     units::{NodeId, NodeSet, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::trace::world_event::WorldEvent;
 
 declare! {
     safety(one_isr_proposal_in_flight, "WB-PendingAP");
@@ -86,7 +86,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn proposed(to: &[u32]) -> Event {
         let (epoch, partition_epoch) = (LeaderEpoch(1), PartitionEpoch(1));

@@ -1,14 +1,11 @@
 //! Does every partition get a leader again? (`L-leader`)
 
 use trial_model::event::{Event, EventKind};
+use trial_trace::{state::NewDisks, world_event::WorldEvent};
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Scene, Violation, declare};
-pub(crate) use crate::judge::scene::is_led;
-use crate::{
-    judge::{excuse::of_new_disks, state::Partition},
-    trace::state::NewDisks,
-    trace::world_event::WorldEvent,
-};
+pub(crate) use crate::scene::is_led;
+use crate::{excuse::of_new_disks, state::Partition};
 
 declare! {
     liveness(partitions_have_leaders, "L-leader");
@@ -132,11 +129,10 @@ impl Check for PartitionsHaveLeaders {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::{Phase, Stop};
+
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     #[test]
     fn a_partition_with_a_dead_leader_is_reported() {

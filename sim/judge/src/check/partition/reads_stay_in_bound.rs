@@ -78,7 +78,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn read(reader: NodeId, replica: bool, end: u64, bound: u64) -> Event {
         let (epoch, from, end, bound) = (LeaderEpoch(1), Offset(0), Offset(end), Offset(bound));

@@ -80,8 +80,10 @@ impl Check for ReplicasAgree {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn a_log_that_diverged_below_its_high_watermark_is_reported() {

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(single_leader_per_epoch, "WB-OneLeader");
@@ -82,7 +82,7 @@ impl Check for SingleLeaderPerEpoch {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn two_leaders_in_one_epoch_are_reported() {

@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Partition;
+use crate::state::Partition;
 
 declare! {
     safety(unclean_replica_is_excluded, "WB-UncleanExcl");
@@ -112,8 +112,10 @@ fn look(scene: Scene<'_>, partition: &Partition, node: NodeId, finding: Finding,
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     fn lossy(elr: bool) -> Bench {
         let mut bench = Bench::with(INFO.name, |setup| setup.elr = elr).begun();

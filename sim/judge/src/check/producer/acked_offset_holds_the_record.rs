@@ -9,7 +9,7 @@ use super::{
     Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation,
     acked_records_are_readable::is_binding, declare,
 };
-use crate::judge::history::SentRecord;
+use crate::history::SentRecord;
 
 declare! {
     safety(acked_offset_holds_the_record, "BB-offset-dup");
@@ -133,7 +133,7 @@ fn tell(
 mod tests {
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_record_read_at_another_offset_is_reported() {

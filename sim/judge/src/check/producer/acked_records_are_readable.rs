@@ -1,12 +1,10 @@
 //! Can every acknowledged record be read? (`BB-lost`)
 
 use trial_model::{event::EventNames, protocol::produce::Acks, units::NodeId};
+use trial_trace::world_event::Phase;
 
 use super::{Check, Finding, Found, Label, Name, Scene, Violation, declare};
-use crate::{
-    judge::history::{Partition, SendOutcome, SentRecord},
-    trace::world_event::Phase,
-};
+use crate::history::{Partition, SendOutcome, SentRecord};
 
 declare! {
     safety(acked_records_are_readable, "BB-lost");
@@ -156,7 +154,7 @@ mod tests {
     use trial_model::units::{Offset, TopicId, TopicPartition};
 
     use super::{Acks, INFO};
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn three_sent() -> Bench {
         let mut bench = Bench::of(INFO.name);

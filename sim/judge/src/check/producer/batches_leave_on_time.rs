@@ -19,7 +19,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
 
 declare! {
     safety(batches_leave_on_time, "WB-Batch").early();
@@ -237,7 +237,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::{monitor::testing::Script, testing::P};
+    use crate::{monitor::testing::Script, testing::P};
 
     /// It has had a record acknowledged, and has just taken another.
     fn producer() -> Script {

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, ClientKind, Finding, Found, Hears, Label, Scene, Violation, declare};
-use crate::judge::{excuse::Excuse, history::SendOutcome, transactions::SentTransaction};
+use crate::{excuse::Excuse, history::SendOutcome, transactions::SentTransaction};
 
 declare! {
     liveness(clients_recover, "L-client").waiting_for_clients();
@@ -115,9 +115,10 @@ mod tests {
             transactions::{TransactionResult, TransactionVersion},
         },
     };
+    use trial_trace::world_event::Phase;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_producer_with_only_failures_is_reported() {

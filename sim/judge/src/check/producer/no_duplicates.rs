@@ -83,7 +83,7 @@ impl Check for NoDuplicates {
 mod tests {
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_record_at_two_offsets_is_reported() {

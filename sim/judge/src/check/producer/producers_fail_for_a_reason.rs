@@ -9,15 +9,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, ProducerEpoch, ProducerId, TransactionalId},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, ClientInfo, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::{
-    judge::{
-        excuse::Identity,
-        state::{CoordinatedTransaction, Lookup},
-        transactions::{SentTransaction, TransactionOutcome},
-    },
-    trace::world_event::WorldEvent,
+    excuse::Identity,
+    state::{CoordinatedTransaction, Lookup},
+    transactions::{SentTransaction, TransactionOutcome},
 };
 
 declare! {
@@ -279,9 +277,10 @@ mod tests {
             },
         },
     };
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn a_producer_is_not_fenced_while_its_last_transaction_is_being_completed() {

@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{Finding, Inspect, declare};
-use crate::judge::monitor::{Breach, InFlight, Process, Sent, Step};
+use crate::monitor::{Breach, InFlight, Process, Sent, Step};
 
 declare! {
     safety(sends_get_outcomes, "WB-Outcome").early();
@@ -104,7 +104,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::monitor::testing::Script;
+    use crate::monitor::testing::Script;
 
     fn producer() -> Script {
         Script::new(check(), Role::Producer(ProducerConfig::default()))

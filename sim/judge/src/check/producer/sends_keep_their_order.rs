@@ -8,7 +8,7 @@ use super::{
     Check, Cited, Finding, Found, Label, Mistake, Name, Scene, Violation,
     acked_records_are_readable::is_binding, declare,
 };
-use crate::judge::history::SentRecord;
+use crate::history::SentRecord;
 
 declare! {
     safety(sends_keep_their_order, "BB-nmsend");
@@ -129,8 +129,10 @@ fn orders(scene: Scene<'_>, sent: &SentRecord) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Stop;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn records_in_the_wrong_order_are_reported() {

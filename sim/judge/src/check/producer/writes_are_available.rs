@@ -109,11 +109,10 @@ impl Check for WritesAreAvailable {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::{Stop, WorldEvent};
+
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Stop, WorldEvent},
-    };
+    use crate::testing::*;
 
     #[test]
     fn a_healthy_partition_that_refuses_writes_is_reported() {

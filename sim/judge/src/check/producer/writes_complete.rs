@@ -5,15 +5,13 @@ use trial_model::{
     time::Instant,
     units::{NodeId, TopicPartition},
 };
+use trial_trace::world_event::Phase;
 
 use super::{
     Check, ClientKind, Finding, Found, Hears, Label, Scene, Violation, declare,
     partitions_have_leaders::is_led, quorum_elects_leader::can_elect,
 };
-use crate::{
-    judge::state::{Lookup, Partition},
-    trace::world_event::Phase,
-};
+use crate::state::{Lookup, Partition};
 
 declare! {
     liveness(writes_complete, "L-write").waiting_for_clients();
@@ -148,8 +146,10 @@ pub(crate) fn is_healthy(scene: Scene<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::Phase;
+
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_write_without_an_answer_is_reported() {
@@ -182,7 +182,7 @@ mod tests {
     fn a_run_does_not_end_during_a_retry() {
         use trial_model::{event::Event, protocol::ErrorCode};
 
-        use crate::judge::Recovery::{Settled, WaitsForClients};
+        use crate::Recovery::{Settled, WaitsForClients};
         for (retries, waits, recovery) in
             [(false, 1, Settled), (true, 1, WaitsForClients), (false, 4, WaitsForClients)]
         {

@@ -5,17 +5,15 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_trace::{
+    names::VERIFY,
+    world_event::{Phase, WorldEvent},
+};
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
 use crate::{
-    judge::{
-        exits::{ProgramExit, is_fatal_signal},
-        failure::{FailureReader, ProcessExit, output::failure_in},
-    },
-    trace::{
-        names::VERIFY,
-        world_event::{Phase, WorldEvent},
-    },
+    exits::{ProgramExit, is_fatal_signal},
+    failure::{FailureReader, ProcessExit, output::failure_in},
 };
 
 declare! {
@@ -188,9 +186,10 @@ fn why_not_allowed(exit: &ProgramExit, name: impl Fn(NodeId) -> String) -> Strin
 #[cfg(test)]
 mod tests {
     use trial_model::event::Event;
+    use trial_trace::world_event::WorldEvent;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::WorldEvent};
+    use crate::testing::*;
 
     fn ended(status: i32, asked: bool) -> Event {
         Event::ProgramEnded { status, asked }

@@ -1,15 +1,13 @@
 //! Is the user's own judge content with what the programs have done? (`P-verify`)
 
 use trial_model::event::{Event, EventKind};
+use trial_scenario::{file::Verify, values::Span};
+use trial_trace::names::VERIFY;
 
 use super::{Check, Finding, Found, Hears, Scene, Violation, declare};
 use crate::{
-    judge::{
-        failure::{FailureReader, ProcessExit, output::failure_in},
-        require::Outcome,
-    },
-    scenario::{file::Verify, values::Span},
-    trace::names::VERIFY,
+    failure::{FailureReader, ProcessExit, output::failure_in},
+    require::Outcome,
 };
 
 declare! {
@@ -80,7 +78,7 @@ mod tests {
     use trial_model::event::Event;
 
     use super::{INFO, VERIFY};
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn the_printed_failure_is_the_headline_whatever_the_exit_code() {

@@ -93,7 +93,7 @@ mod tests {
     use trial_model::units::TopicPartition;
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     const METADATA: TopicPartition = TopicPartition::METADATA;
 

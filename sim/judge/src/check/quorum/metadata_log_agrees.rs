@@ -51,7 +51,7 @@ impl Check for MetadataLogAgrees {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_voter_that_commits_another_record_is_reported() {

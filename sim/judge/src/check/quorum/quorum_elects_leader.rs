@@ -50,12 +50,10 @@ impl Check for QuorumElectsLeader {
 #[cfg(test)]
 mod tests {
     use trial_model::event::QuorumRole;
+    use trial_trace::world_event::{Phase, Stop};
 
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     #[test]
     fn a_quorum_without_leader_is_not_at_rest() {

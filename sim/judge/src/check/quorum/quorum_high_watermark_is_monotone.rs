@@ -68,7 +68,7 @@ impl Check for QuorumHighWatermarkIsMonotone {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_commit_before_the_leaders_own_epoch_is_reported() {

@@ -4,9 +4,10 @@ use trial_model::{
     event::{Event, EventKind},
     units::{NodeId, NodeRole, Offset},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::{judge::excuse::EARLY_COMMITS, trace::world_event::WorldEvent};
+use crate::excuse::EARLY_COMMITS;
 
 declare! {
     safety(quorum_leader_has_all_committed, "WB-Raft-LC").only_under(Coordination::KRaft);
@@ -136,7 +137,7 @@ impl Check for QuorumLeaderHasAllCommitted {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_quorum_leader_without_committed_metadata_is_reported() {

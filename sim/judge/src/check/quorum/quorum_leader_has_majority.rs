@@ -100,9 +100,10 @@ impl Check for QuorumLeaderHasMajority {
 #[cfg(test)]
 mod tests {
     use trial_model::event::QuorumRole;
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn a_leader_without_a_majority_is_reported() {

@@ -140,9 +140,10 @@ mod tests {
         event::{Event, QuorumRole},
         units::{LeaderEpoch, Offset},
     };
+    use trial_trace::world_event::Stop;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Stop};
+    use crate::testing::*;
 
     #[test]
     fn a_leader_that_resumes_after_a_restart_is_reported() {

@@ -6,9 +6,9 @@ use trial_model::{
     event::{Event, EventKind, QuorumRole},
     units::{LeaderEpoch, NodeId, NodeSet},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::trace::world_event::WorldEvent;
 
 declare! {
     safety(single_controller_per_epoch, "WB-Raft-ES");
@@ -131,7 +131,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn two_leaders_of_one_epoch_are_reported() {

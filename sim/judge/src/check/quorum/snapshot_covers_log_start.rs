@@ -8,11 +8,11 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeSet, Offset, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{
     Check, Cited, Coordination, Finding, Found, Hears, Label, Mistake, Name, Scene, Violation, declare,
 };
-use crate::trace::world_event::WorldEvent;
 
 /// The directory of the metadata log.
 const METADATA: Dir = Dir::Log(TopicPartition::METADATA);
@@ -183,12 +183,10 @@ mod tests {
         event::{Event, LogStartReason, TruncateReason},
         units::{LeaderEpoch, Offset, TopicPartition},
     };
+    use trial_trace::world_event::{Stop, WorldEvent};
 
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Stop, WorldEvent},
-    };
+    use crate::testing::*;
 
     fn moved(to: u64) -> Event {
         let (from, to, why) = (Offset(0), Offset(to), LogStartReason::Snapshot);

@@ -8,7 +8,7 @@ use super::{
     Check, Coordination, Finding, Found, Hears, Label, Scene, Violation, Wait, declare,
     quorum_elects_leader::can_elect,
 };
-use crate::judge::lag::Lag;
+use crate::lag::Lag;
 
 declare! {
     liveness(voters_catch_up, "L-raft-voter").only_under(Coordination::KRaft);
@@ -61,11 +61,10 @@ impl Check for VotersCatchUp {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::{Phase, Stop};
+
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     fn committed() -> Bench {
         let mut bench = Bench::of(INFO.name);

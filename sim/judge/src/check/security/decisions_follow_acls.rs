@@ -7,12 +7,10 @@ use trial_model::{
     event::{Event, EventKind},
     units::{NodeId, NodeRole, Offset},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Finding, Found, Hears, Scene, Violation, declare};
-use crate::{
-    judge::state::{Lookup, allows},
-    trace::world_event::WorldEvent,
-};
+use crate::state::{Lookup, allows};
 
 declare! {
     safety(decisions_follow_acls, "SEC-Decision");
@@ -78,7 +76,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_decision_counts_by_the_acls_that_its_server_has_applied() {

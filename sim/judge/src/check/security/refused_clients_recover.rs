@@ -10,9 +10,9 @@ use trial_model::{
     time::Instant,
     units::NodeId,
 };
+use trial_trace::world_event::{Phase, WorldEvent};
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Scene, Violation, declare};
-use crate::trace::world_event::{Phase, WorldEvent};
 
 declare! {
     liveness(refused_clients_recover, "SEC-Recovers").waiting_for_clients();

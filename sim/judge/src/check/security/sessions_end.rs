@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(sessions_end, "SEC-SessionEnds");
@@ -62,7 +62,7 @@ impl Check for SessionsEnd {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_session_ends_with_its_token() {

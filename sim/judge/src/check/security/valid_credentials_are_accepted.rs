@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(valid_credentials_are_accepted, "SEC-Rotation");
@@ -119,7 +119,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_an_installed_certificate_may_be_the_reason() {

@@ -8,9 +8,9 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Cited, Finding, Found, Hears, Scene, Violation, declare};
-use crate::trace::world_event::WorldEvent;
 
 declare! {
     liveness(acknowledgements_get_outcomes, "SH-AckOutcome").waiting_for_clients();

@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::shares::offsets;
+use crate::state::shares::offsets;
 
 declare! {
     safety(deliveries_are_counted, "SH-Limit");

@@ -11,7 +11,7 @@ use super::{
     Check, Cited, Finding, Found, Hears, Scene, Violation, declare, partitions_have_leaders::is_led,
     writes_complete::is_writable,
 };
-use crate::judge::{lag::Lag, state::Partition};
+use crate::{lag::Lag, state::Partition};
 
 declare! {
     liveness(share_groups_finish, "L-share").waiting_for_clients();

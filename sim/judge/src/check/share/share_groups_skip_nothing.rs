@@ -85,7 +85,7 @@ mod tests {
     use trial_model::event::LogStartReason;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_record_is_gone_if_a_leader_of_the_group_has_deleted_it_but_not_if_a_follower_has() {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use trial_model::event::EventKind;
 
 use super::{Check, Cited, Finding, Scene, Violation, declare};
-use crate::judge::state::shares::Hold;
+use crate::state::shares::Hold;
 
 /// How late a timer may be on a broker that is slow, or whose clock drifts.
 const LATE: Duration = Duration::from_secs(2);

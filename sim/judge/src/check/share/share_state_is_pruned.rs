@@ -53,9 +53,8 @@ impl Check for ShareStateIsPruned {
 
     fn unsettled(&self, scene: Scene<'_>) -> Option<Violation> {
         self.coordinators.iter().find_map(|(&(log, node), (every, snapshots))| {
-            let leads = |it: &&crate::judge::state::Partition| {
-                it.truth.as_ref().is_some_and(|it| it.leader == Some(node))
-            };
+            let leads =
+                |it: &&crate::state::Partition| it.truth.as_ref().is_some_and(|it| it.leader == Some(node));
             let known = scene.cluster.partition(log).filter(leads).filter(|it| is_writable(scene, it))?;
             let (oldest, since) =
                 (snapshots.values().map(|it| it.0).min()?, snapshots.values().map(|it| it.1).max()?);

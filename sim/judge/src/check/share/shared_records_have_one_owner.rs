@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::shares::{Hold, offsets};
+use crate::state::shares::{Hold, offsets};
 
 declare! {
     safety(shared_records_have_one_owner, "SH-OneOwner");

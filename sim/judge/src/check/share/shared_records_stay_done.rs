@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::shares::{SharedRecord, offsets};
+use crate::state::shares::{SharedRecord, offsets};
 
 declare! {
     safety(shared_records_stay_done, "SH-Final");

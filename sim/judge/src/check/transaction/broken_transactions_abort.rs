@@ -5,9 +5,10 @@ use trial_model::{
     protocol::{ErrorCode, transactions::TransactionResult},
     units::NodeId,
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Cited, Finding, Found, Hears, Scene, Violation, declare};
-use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
+use crate::state::Lookup;
 
 declare! {
     safety(broken_transactions_abort, "WB-TxnAbort").early();
@@ -89,7 +90,7 @@ impl Check for BrokenTransactionsAbort {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_transaction_with_a_failed_record_may_only_be_aborted() {

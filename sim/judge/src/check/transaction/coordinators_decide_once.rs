@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Scene, Violation, declare};
-use crate::judge::transactions::{TransactionOutcome, decision};
+use crate::transactions::{TransactionOutcome, decision};
 
 declare! {
     safety(coordinators_decide_once, "WB-TxnDecision").early();
@@ -81,7 +81,7 @@ impl Check for CoordinatorsDecideOnce {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn only_another_coordinator_may_report_another_decision() {

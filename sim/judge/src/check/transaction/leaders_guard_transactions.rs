@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(leaders_guard_transactions, "WB-TxnGuard").early();
@@ -131,7 +131,7 @@ mod tests {
     use trial_model::protocol::transactions::TransactionResult::Commit;
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_marker_of_a_former_coordinator_ends_no_transaction() {

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::{excuse::HIDDEN_ABORTS, state::Lookup, transactions::TransactionOutcome};
+use crate::{excuse::HIDDEN_ABORTS, state::Lookup, transactions::TransactionOutcome};
 
 declare! {
     safety(no_aborted_reads, "BB-G1a");
@@ -118,7 +118,7 @@ mod tests {
     use trial_model::protocol::transactions::TransactionResult::{Abort, Commit};
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn isolated() -> Bench {
         Bench::with(INFO.name, |setup| setup.clients[1].read_committed = true)

@@ -7,7 +7,7 @@ use trial_model::{
 use super::{
     Check, Cited, Finding, Label, Mistake, Scene, Violation, Wait, declare, partitions_have_leaders::is_led,
 };
-use crate::judge::state::CoordinatedTransaction;
+use crate::state::CoordinatedTransaction;
 
 declare! {
     liveness(no_hanging_transactions, "L-txn").waiting_for_clients();
@@ -145,9 +145,10 @@ mod tests {
         TransactionResult::Abort,
         TransactionState::{Ongoing, PrepareAbort},
     };
+    use trial_trace::world_event::Phase;
 
     use super::INFO;
-    use crate::{judge::testing::*, trace::world_event::Phase};
+    use crate::testing::*;
 
     #[test]
     fn a_transaction_must_end_once_the_faults_are_over() {

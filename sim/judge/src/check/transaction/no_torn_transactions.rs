@@ -1,7 +1,7 @@
 //! Are the records of a transaction visible together or not at all? (`BB-torn`)
 
 use super::{Check, Finding, Found, Label, Name, Scene, Violation, declare};
-use crate::judge::{
+use crate::{
     history::{SendOutcome, SentRecord},
     transactions::{SentTransaction, TransactionOutcome},
 };
@@ -110,7 +110,7 @@ mod tests {
     use trial_model::protocol::transactions::TransactionResult::{Abort, Commit};
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// A transaction with two records. The consumer reads the first one, jumps over the second one, and reads a later
     /// record.

@@ -3,7 +3,7 @@
 use trial_model::event::{Event, EventKind};
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::transactions::TransactionOutcome;
+use crate::transactions::TransactionOutcome;
 
 declare! {
     safety(no_uncommitted_reads, "BB-precommitted");
@@ -71,7 +71,7 @@ mod tests {
     use trial_model::protocol::transactions::TransactionResult::Commit;
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_record_is_read_only_after_the_application_has_asked_for_the_commit() {

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Name, Scene, Violation, declare};
-use crate::judge::state::{Lookup, groups::OwnedPartitions};
+use crate::state::{Lookup, groups::OwnedPartitions};
 
 declare! {
     safety(pending_offsets_are_fenced, "WB-TxnOffsets").about_groups().early();
@@ -141,7 +141,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// The group has removed C1. It learns of its old assignment before or after the new owner learns of its own.
     #[test]

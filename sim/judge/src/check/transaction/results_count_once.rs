@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Check, Cited, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::history::SentRecord;
+use crate::history::SentRecord;
 
 declare! {
     safety(results_count_once, "BB-eos");

@@ -1,7 +1,7 @@
 //! Does the state store of a processor count each record once? (`BB-store`)
 
 use super::{Check, Finding, Found, Label, Name, Scene, Violation, declare};
-use crate::judge::counts::{CountsOfKey, StoredKey, by_key, records_up_to};
+use crate::counts::{CountsOfKey, StoredKey, by_key, records_up_to};
 
 declare! {
     safety(stores_count_once, "BB-store");
@@ -99,7 +99,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     /// `c1` is the processor. It counts the record at `offset` in transaction number `nth`, which ends with `result`.
     fn counts(bench: &mut Bench, nth: u64, offset: u64, count: u64, result: TransactionResult) {

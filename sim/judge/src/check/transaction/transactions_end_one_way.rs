@@ -8,7 +8,7 @@ use trial_model::{
 };
 
 use super::{Check, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::{
+use crate::{
     state::{Lookup, TransactionalBatch},
     transactions::{TransactionOutcome, decision},
 };
@@ -161,7 +161,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_marker_follows_the_decision_of_its_coordinator() {

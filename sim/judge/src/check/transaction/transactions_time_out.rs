@@ -14,12 +14,10 @@ use trial_model::{
     transaction::{TransactionCoordinator, record::TransactionRecord, state::TransactionMetadata},
     units::{NodeId, Offset, PartitionEpoch, ProducerEpoch, TopicPartition, TransactionalId},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Callers, Finding, Found, Inside, Inspect, Label, Outside, Rest, ShownLog, Violation, declare};
-use crate::{
-    judge::{outside::MARGIN, overdue::Overdue},
-    trace::world_event::WorldEvent,
-};
+use crate::{outside::MARGIN, overdue::Overdue};
 
 declare! {
     safety(transactions_time_out, "WB-TxnTimeout").early();

@@ -5,9 +5,10 @@ use trial_model::{
     protocol::ErrorCode,
     units::{LeaderEpoch, NodeId},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
+use crate::state::Lookup;
 
 declare! {
     safety(brokers_obey_newest_controller, "WB-Zk-Obey").only_under(Coordination::ZooKeeper);
@@ -84,7 +85,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn handled(epoch: u32, error: Option<ErrorCode>) -> Event {
         let (api, epoch, broker_epoch) = (ApiKey::LeaderAndIsr, LeaderEpoch(epoch), BrokerEpoch(99));

@@ -60,7 +60,7 @@ mod tests {
     use trial_model::zookeeper::ZnodeEvent::{NodeCreated, NodeDataChanged};
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_write_after_the_next_election_is_reported() {

@@ -8,9 +8,10 @@ use trial_model::{
     units::NodeId,
     zookeeper::{WatchKind, ZnodeEvent, Zxid},
 };
+use trial_trace::world_event::WorldEvent;
 
 use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::{judge::state::Lookup, trace::world_event::WorldEvent};
+use crate::state::Lookup;
 
 declare! {
     safety(watches_fire_before_new_data, "BB-Zk-Watch").only_under(Coordination::ZooKeeper);
@@ -105,7 +106,7 @@ mod tests {
     };
 
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     fn changed() -> Bench {
         let mut bench = Bench::on_zookeeper(INFO.name);

@@ -101,7 +101,7 @@ impl ZooKeeperCommitsAreDurable {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_commit_needs_a_majority_of_disks() {

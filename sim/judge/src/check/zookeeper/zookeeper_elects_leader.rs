@@ -49,11 +49,10 @@ impl Check for ZooKeeperElectsLeader {
 
 #[cfg(test)]
 mod tests {
+    use trial_trace::world_event::{Phase, Stop};
+
     use super::INFO;
-    use crate::{
-        judge::testing::*,
-        trace::world_event::{Phase, Stop},
-    };
+    use crate::testing::*;
 
     #[test]
     fn an_ensemble_without_leader_is_not_at_rest_if_it_has_a_majority() {

@@ -93,7 +93,7 @@ impl ZooKeeperHasOneHistory {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_server_that_applies_another_transaction_is_reported() {

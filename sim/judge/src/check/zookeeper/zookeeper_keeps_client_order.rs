@@ -6,7 +6,7 @@ use trial_model::{
 };
 
 use super::{Check, Coordination, Finding, Found, Hears, Label, Name, Scene, Violation, declare};
-use crate::judge::state::Lookup;
+use crate::state::Lookup;
 
 declare! {
     safety(zookeeper_keeps_client_order, "BB-Zk-Order").only_under(Coordination::ZooKeeper);
@@ -72,7 +72,7 @@ impl Check for ZooKeeperKeepsClientOrder {
 #[cfg(test)]
 mod tests {
     use super::INFO;
-    use crate::judge::testing::*;
+    use crate::testing::*;
 
     #[test]
     fn a_read_that_goes_back_is_reported() {

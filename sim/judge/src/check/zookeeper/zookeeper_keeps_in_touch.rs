@@ -25,12 +25,10 @@ use trial_model::{
     time::Instant,
     units::{CorrelationId, NodeId},
 };
+use trial_scenario::file::Coordination;
 
 use super::{Finding, Inspect, declare};
-use crate::{
-    judge::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step},
-    scenario::file::Coordination,
-};
+use crate::monitor::{Breach, InFlight, Process, ROUNDING, Sent, Step};
 
 declare! {
     safety(zookeeper_keeps_in_touch, "WB-ZkContact").only_under(Coordination::ZooKeeper).early();
@@ -418,7 +416,7 @@ impl Inspect for Client {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::monitor::testing::Script;
+    use crate::monitor::testing::Script;
 
     fn server() -> Script {
         Script::new(check(), Role::ZooKeeper(ZooKeeperConfig::default()))

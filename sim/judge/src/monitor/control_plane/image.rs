@@ -5,7 +5,7 @@ use std::time::Duration;
 use trial_model::{controller::image::Image, time::Instant, units::Offset};
 
 use super::{Rest, demand};
-use crate::judge::monitor::{Breach, InFlight, Inspect, Step};
+use crate::monitor::{Breach, InFlight, Inspect, Step};
 
 const IMAGE: &str = "keep its metadata image consistent";
 

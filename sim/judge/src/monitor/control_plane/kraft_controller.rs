@@ -20,7 +20,7 @@ use trial_model::{
 };
 
 use super::{Rest, demand};
-use crate::judge::monitor::{Breach, InFlight, Inspect, ROUNDING, Sent, Step};
+use crate::monitor::{Breach, InFlight, Inspect, ROUNDING, Sent, Step};
 
 const SESSION: &str = "keep the sessions of brokers";
 

@@ -18,7 +18,7 @@ use trial_model::{
 };
 
 use super::demand;
-use crate::judge::monitor::{Breach, InFlight, Inspect, ROUNDING, Route, Sent, Step};
+use crate::monitor::{Breach, InFlight, Inspect, ROUNDING, Route, Sent, Step};
 
 const ELECT: &str = "follow the rules of the quorum's elections";
 const PACE: &str = "pace its requests to the voters";
@@ -237,7 +237,7 @@ impl Inspect for QuorumMember {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::testing::voters;
+    use crate::testing::voters;
 
     #[test]
     fn a_candidate_counts_its_own_vote() {

@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{demand, quorum_member::waits_for};
-use crate::judge::monitor::{Breach, InFlight, Inspect, Sent, Step};
+use crate::monitor::{Breach, InFlight, Inspect, Sent, Step};
 
 const FETCH: &str = "answer fetches of the metadata on time";
 const EPOCH: &str = "answer by the epoch of the quorum";

@@ -14,7 +14,7 @@ use trial_model::{
 };
 
 use super::{Rest, demand};
-use crate::judge::monitor::{Breach, InFlight, Inspect, ROUNDING, Sent, Step};
+use crate::monitor::{Breach, InFlight, Inspect, ROUNDING, Sent, Step};
 
 const TELL: &str = "tell the brokers what it has decided";
 const PACE: &str = "pace its requests to the brokers";

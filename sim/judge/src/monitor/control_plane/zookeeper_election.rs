@@ -16,7 +16,7 @@ use trial_model::{
 };
 
 use super::demand;
-use crate::judge::monitor::{Breach, InFlight, Inspect, Sent, Step};
+use crate::monitor::{Breach, InFlight, Inspect, Sent, Step};
 
 const ELECT: &str = "follow the rules of ZooKeeper's elections";
 

@@ -7,7 +7,7 @@ use trial_model::{
 };
 
 use super::demand;
-use crate::judge::monitor::{Breach, InFlight, Inspect, Step};
+use crate::monitor::{Breach, InFlight, Inspect, Step};
 
 const APPLY: &str = "apply a transaction as it reports";
 

@@ -432,7 +432,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::judge::testing::{Bench, C1, GROUP, P, b};
+    use crate::testing::{Bench, C1, GROUP, P, b};
 
     fn coordinated() -> Bench {
         let mut bench = Bench::of("committed_offsets_are_kept");

@@ -7,17 +7,18 @@ use trial_model::{
     time::Instant,
     units::{NodeId, TopicPartition},
 };
+use trial_scenario::words::{brief, grouped, moment};
+use trial_trace::{
+    congestion::{MessageSide, Saturation},
+    fault_record::FaultRecord,
+    world_event::Stop,
+};
 
 use super::{
     Hindrance, Past,
     waiting::{Awaited, Waiting},
 };
-use crate::{
-    judge::state::Life,
-    trace::congestion::{MessageSide, Saturation},
-    trace::{fault_record::FaultRecord, world_event::Stop},
-    words::{brief, grouped, moment},
-};
+use crate::state::Life;
 
 /// A throttle reports itself with each fetch that it holds back, so it may have done so this long ago. In nanoseconds.
 const THROTTLE: u64 = 2_000_000_000;

@@ -12,11 +12,9 @@ use trial_model::{
     time::Instant,
     units::{GroupId, MemberId, NodeId, NodeRole, NodeSet, Offset, TopicId, TopicPartition},
 };
+use trial_trace::world_event::{Stop, WorldEvent};
 
-use crate::{
-    judge::state::{Cluster, Life, Process},
-    trace::world_event::{Stop, WorldEvent},
-};
+use crate::state::{Cluster, Life, Process};
 
 /// A value over time.
 #[derive(Debug)]
@@ -173,7 +171,7 @@ impl Chronicle {
                 self.node(of.client).quota.set(at, (at + *time, quota));
             }
             Event::AccessDenied { .. } | Event::AuthenticationFailed { .. } | Event::SessionEnded { .. } => {
-                if let Some((Some(refused), why)) = crate::judge::totals::refusals::refusal(node, event) {
+                if let Some((Some(refused), why)) = crate::totals::refusals::refusal(node, event) {
                     self.node(refused).refusal.set(at, why);
                 }
             }

@@ -1,12 +1,10 @@
 //! Why a process ended: by a fault, by the kubelet, or by itself.
 
 use trial_model::{event::HaltReason, time::Instant, units::NodeId};
+use trial_trace::{fault_record::FaultRecord, world_event::Stop};
 
 use super::{Past, chronicle::NodePast};
-use crate::{
-    judge::state::Life,
-    trace::{fault_record::FaultRecord, world_event::Stop},
-};
+use crate::state::Life;
 
 impl Past<'_> {
     /// The fault that has ended a process at this moment.

@@ -9,7 +9,7 @@ use trial_model::{
 };
 
 use super::{Past, series::Steps};
-use crate::judge::{
+use crate::{
     ledger::{ConsumedRecord, ConsumedState, ProducedState, Reader},
     totals::producers::senders,
 };

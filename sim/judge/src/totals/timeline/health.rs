@@ -4,9 +4,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, TopicPartition},
 };
+use trial_trace::{disk_usage::DiskUsage, names::is_internal};
 
 use super::{Past, chronicle::PartitionPast};
-use crate::{judge::state::Life, trace::disk_usage::DiskUsage, trace::names::is_internal};
+use crate::state::Life;
 
 /// The usage of a server's fullest disk.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,6 +23,12 @@ use trial_model::{
     time::Instant,
     units::{GroupId, NodeId},
 };
+use trial_trace::{
+    congestion::{FullLink, Saturation},
+    disk_usage::DiskUsage,
+    fault_record::FaultRecord,
+    names::RunNames,
+};
 
 pub(super) use self::chronicle::Chronicle;
 pub use self::{
@@ -31,14 +37,7 @@ pub use self::{
     series::{ClientSeries, Mark, MarkKind},
 };
 use super::{Accounts, groups, producers, queued::RequestHistory};
-use crate::{
-    judge::{ledger::Ledger, scene::Scene},
-    trace::{
-        congestion::{FullLink, Saturation},
-        disk_usage::DiskUsage,
-    },
-    trace::{fault_record::FaultRecord, names::RunNames},
-};
+use crate::{ledger::Ledger, scene::Scene};
 
 /// Shorter waits are not explained, in nanoseconds.
 const NOTABLE: u64 = 20_000_000;

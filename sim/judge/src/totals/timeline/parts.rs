@@ -6,7 +6,7 @@ use super::{
     ClientRecords, Hindrance, Hold, LongWait, Past, WaitedRecord,
     waiting::{Record, Waiting},
 };
-use crate::judge::state::Life;
+use crate::state::Life;
 
 /// A wait is looked at in so many moments.
 const LOOKS: u64 = 500;

@@ -5,12 +5,10 @@ use trial_model::{
     time::Instant,
     units::NodeRole,
 };
+use trial_trace::world_event::Stop;
 
 use super::{ClientRecords, Past, Timeline};
-use crate::{
-    judge::{ledger::ProducedState, totals::Waits},
-    trace::world_event::Stop,
-};
+use crate::{ledger::ProducedState, totals::Waits};
 
 /// A series has at most so many steps.
 const STEPS: u64 = 320;

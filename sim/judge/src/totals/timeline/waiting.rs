@@ -10,7 +10,7 @@ use trial_model::{
 };
 
 use super::{ClientRecords, Hindrance, Past, chronicle::GroupPast};
-use crate::judge::{history::SendOutcome, state::Life};
+use crate::{history::SendOutcome, state::Life};
 
 /// A follower that lacks a younger record holds nothing up.
 const REPLICATION: Duration = Duration::from_millis(10);

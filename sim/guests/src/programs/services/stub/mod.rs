@@ -5,21 +5,19 @@ mod routes;
 use std::{collections::BTreeMap, time::Duration};
 
 use trial_model::{printable::printable, rng::Rng, time::Instant, units::NodeId};
+use trial_scenario::{
+    values::{Chance, Span, Spread},
+    words::grouped,
+    workload::http_stub::{HttpStub, StubMoment, StubRoute},
+};
 use trial_services::{
     client::excerpt,
     http::{Request, Response},
 };
+use trial_world::latency::Latency;
 
 use self::routes::{Handling, Route, Stub, error};
 use super::handler::{HandledRequest, Handler, LATENCY, RequestFate, ServedRequest};
-use crate::{
-    scenario::{
-        values::{Chance, Span, Spread},
-        workload::http_stub::{HttpStub, StubMoment, StubRoute},
-    },
-    words::grouped,
-    world::latency::Latency,
-};
 
 pub struct FaultyStub {
     stub: Stub,
@@ -131,7 +129,7 @@ impl Handler for FaultyStub {
         }
         if handling == Handling::NoRoute {
             self.unrouted.get_or_insert_with(|| {
-                format!("{} {}", request.method, crate::words::shortened(request.path(), 100))
+                format!("{} {}", request.method, trial_scenario::words::shortened(request.path(), 100))
             });
         }
         self.unreadable = self.unreadable.take().or_else(|| request.unreadable_coding().map(String::from));
