@@ -14,7 +14,7 @@ pub mod acted;
 mod redaction;
 mod outcomes;
 
-pub mod panics;
+mod panics;
 pub mod run;
 pub mod simulate;
 

@@ -21,7 +21,7 @@ pub struct Panic {
 
 impl Panic {
     /// The violation to report. Only the first line of the message goes into its headline.
-    pub fn into_violation(self, at: Instant) -> Violation {
+    pub(crate) fn into_violation(self, at: Instant) -> Violation {
         let first = self.message.lines().next().unwrap_or_default();
         let violation =
             Violation::new(Finding::RunPanicked, "a node panicked").because(first).detailed(first);

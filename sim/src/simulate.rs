@@ -512,7 +512,7 @@ fn member_info(it: &file::Consumer) -> Option<MemberInfo> {
 }
 
 /// What a broker, a controller or a server of ZooKeeper runs, with its configuration.
-pub fn server_role(topology: &file::Topology, node: NodeId) -> Role {
+pub(crate) fn server_role(topology: &file::Topology, node: NodeId) -> Role {
     match (node.role(), topology.coordination) {
         (NodeRole::Broker, Coordination::KRaft) => Role::Broker(broker_config(topology, node)),
         (NodeRole::Broker, Coordination::ZooKeeper) => {

@@ -8,7 +8,7 @@
 use std::{collections::BTreeMap, path::Path, process::ExitCode};
 
 use trial::{Engine, Options, Scenario, nth_seed, simulate};
-use trial_library::scenario::values::{BugName, CheckName, Seed};
+use trial_library::scenario::values::{BugName, Seed};
 use trial_model::museum::Bug;
 use trial_search::search::fuzz::{DrawOptions, draw};
 

@@ -6,6 +6,6 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    trial_library::report::Build::set_commit(trial_commit::commit!());
+    trial::cli::Build::set_commit(trial_commit::commit!());
     trial::cli::main()
 }

@@ -18,7 +18,7 @@
 //! - `unready`: a program that never gets ready.
 
 #[cfg(feature = "wire")]
-pub mod inputs;
+mod inputs;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod programs;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
@@ -37,7 +37,7 @@ pub mod containers;
 pub mod contacts;
 pub mod hang;
 pub mod stall;
-pub mod unready;
+mod unready;
 
 use trial_model::time::Instant;
 use trial_scenario::Scenario;

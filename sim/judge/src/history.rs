@@ -101,7 +101,7 @@ pub struct Partition {
 
 impl Partition {
     /// Whether the audit has read through an offset.
-    pub fn was_audited(&self, offset: Offset) -> bool {
+    pub(crate) fn was_audited(&self, offset: Offset) -> bool {
         let jumped = self.audit_gaps.iter().any(|gap| gap.contains(&offset));
         !jumped && (self.audit_complete || offset < self.audited_to)
     }
@@ -249,17 +249,17 @@ impl History {
 
     /// Whether every consumer must read the record, also one with `isolation.level=read_committed`: it belongs to no
     /// transaction, or to one that was committed.
-    pub fn is_for_all(&self, sent: &SentRecord) -> bool {
+    pub(crate) fn is_for_all(&self, sent: &SentRecord) -> bool {
         self.transaction_of(sent).is_none_or(|it| it.outcome == TransactionOutcome::Committed)
     }
 
     /// Whether a client belongs to the audit.
-    pub fn is_auditor(&self, node: NodeId) -> bool {
+    pub(crate) fn is_auditor(&self, node: NodeId) -> bool {
         self.auditors.contains(&node)
     }
 
     /// Whether the same process of a client sent both records.
-    pub fn from_same_process(&self, one: &SentRecord, another: &SentRecord) -> bool {
+    pub(crate) fn from_same_process(&self, one: &SentRecord, another: &SentRecord) -> bool {
         let between = one.at.min(another.at)..=one.at.max(another.at);
         let ended = |(node, at): &(NodeId, Instant)| *node == one.node && between.contains(at);
         one.node == another.node && !self.ends.iter().any(ended)
@@ -300,7 +300,7 @@ impl History {
     }
 
     /// One past the largest offset at which a record was read.
-    pub fn read_end(&self, place: u32) -> Offset {
+    pub(crate) fn read_end(&self, place: u32) -> Offset {
         Offset(self.partitions.get(place as usize).map_or(0, |partition| partition.read.len() as u64))
     }
 
@@ -308,20 +308,20 @@ impl History {
     /// that it read was at or after the offset. A consumer whose position was moved in between does not count.
     ///
     /// For example, a consumer at position 4 that reads the record at 6 next has read through 4, 5 and 6.
-    pub fn was_passed(&self, place: u32, offset: Offset) -> bool {
+    pub(crate) fn was_passed(&self, place: u32, offset: Offset) -> bool {
         let passed = self.partitions.get(place as usize).map_or(&[][..], |partition| &partition.passed);
         passed.iter().any(|stretch| stretch.contains(&offset))
     }
 
     /// Whether a consumer with `isolation.level=read_committed` has read through an offset.
-    pub fn was_passed_as_committed(&self, place: u32, offset: Offset) -> bool {
+    pub(crate) fn was_passed_as_committed(&self, place: u32, offset: Offset) -> bool {
         let passed =
             self.partitions.get(place as usize).map_or(&[][..], |partition| &partition.passed_as_committed);
         passed.iter().any(|stretch| stretch.contains(&offset))
     }
 
     /// The oldest record of a partition without an outcome.
-    pub fn oldest_pending(&self, place: u32) -> Option<&SentRecord> {
+    pub(crate) fn oldest_pending(&self, place: u32) -> Option<&SentRecord> {
         let partition = self.partitions.get(place as usize)?;
         partition
             .pending

@@ -341,7 +341,8 @@ impl Judge {
 
     /// What the cluster still has to do at `at` before it is at rest, in causal order: the first line is the root
     /// cause. Empty if the cluster is at rest; [`Judge::finish`] then reports no liveness violation.
-    pub fn unsettled(&self, at: Instant) -> Vec<String> {
+    #[cfg(test)]
+    pub(crate) fn unsettled(&self, at: Instant) -> Vec<String> {
         self.missing(at).map(|(info, unsettled)| format!("{}: {}", info.name, unsettled.headline)).collect()
     }
 

@@ -73,7 +73,7 @@ pub mod ledger;
 pub mod totals;
 pub mod require;
 #[cfg(test)]
-pub mod testing;
+mod testing;
 
 pub use self::{
     found::{Found, Name, Violation},

@@ -223,7 +223,7 @@ impl TopicRules {
     }
 
     /// Whether the controller must elect any replica at the end of the run, if it has no better one.
-    pub fn stays_unclean(&self) -> bool {
+    pub(crate) fn stays_unclean(&self) -> bool {
         self.unclean && !self.unclean_may_end
     }
 
@@ -459,7 +459,7 @@ impl JudgeSetup {
     }
 
     /// Whether a check also judges clients whose settings give no such promise.
-    pub fn demands(&self, check: &str) -> bool {
+    pub(crate) fn demands(&self, check: &str) -> bool {
         self.demanded.iter().any(|demanded| demanded == check)
     }
 
@@ -469,7 +469,7 @@ impl JudgeSetup {
     }
 
     /// Whether a client is a member of a group in ZooKeeper.
-    pub fn is_member_in_zookeeper(&self, node: NodeId) -> bool {
+    pub(crate) fn is_member_in_zookeeper(&self, node: NodeId) -> bool {
         self.has_zookeeper()
             && self.client(node).and_then(|it| it.member.as_ref()).is_some_and(|it| it.in_zookeeper)
     }
@@ -484,7 +484,7 @@ impl JudgeSetup {
     }
 
     /// Whether a check is to be run.
-    pub fn enables(&self, check: &str) -> bool {
+    pub(crate) fn enables(&self, check: &str) -> bool {
         !self.except.contains(check) && self.only.as_ref().is_none_or(|only| only.contains(check))
     }
 }

@@ -43,7 +43,7 @@ impl TransactionOutcome {
     }
 
     /// Whether consumers with `isolation.level=read_committed` may read its records.
-    pub fn may_be_read(self) -> bool {
+    pub(crate) fn may_be_read(self) -> bool {
         !matches!(self, TransactionOutcome::Open | TransactionOutcome::Aborted)
     }
 }
@@ -99,7 +99,10 @@ impl SentTransactions {
     }
 
     /// The latest transactions with this id, of processes that run.
-    pub fn latest_of<'a>(&'a self, id: &'a TransactionalId) -> impl Iterator<Item = &'a SentTransaction> {
+    pub(crate) fn latest_of<'a>(
+        &'a self,
+        id: &'a TransactionalId,
+    ) -> impl Iterator<Item = &'a SentTransaction> {
         let latest = self.latest.iter().filter_map(|(_, at)| self.all.get(*at as usize));
         latest.filter(move |transaction| transaction.id == *id)
     }

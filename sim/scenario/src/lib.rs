@@ -54,7 +54,7 @@ pub mod variables;
 mod env_file;
 pub mod services;
 pub mod kafka;
-pub mod kafka_limits;
+mod kafka_limits;
 mod kafka_security;
 pub mod faults;
 pub mod operations;

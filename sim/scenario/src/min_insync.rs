@@ -22,7 +22,7 @@ const DEFAULT: u32 = 1;
 
 /// The value for controllers without a value in the scenario. Returns `None` if the scenario does not set the key for
 /// any node.
-pub fn of_silent_controllers(topology: &Topology) -> Option<u32> {
+pub(crate) fn of_silent_controllers(topology: &Topology) -> Option<u32> {
     let (brokers, controllers) = (set_for_brokers(topology), set_for_controllers(topology));
     if brokers.iter().chain(&controllers).all(Option::is_none) {
         return None;

@@ -17,7 +17,7 @@ use super::{
 };
 
 /// Stands in `folder` for the root of the git repository, so that a repro works in every checkout.
-pub const REPOSITORY: &str = "{repository}";
+pub(crate) const REPOSITORY: &str = "{repository}";
 
 /// Judges the result of the programs when they are idle, by `arrives`, a command, or both. It meets no faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

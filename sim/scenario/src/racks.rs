@@ -18,7 +18,7 @@ use super::{
 pub const BROKER_RACK: &str = "broker.rack";
 
 /// Kafka's key for the rack of a consumer.
-pub const CLIENT_RACK: &str = "client.rack";
+pub(crate) const CLIENT_RACK: &str = "client.rack";
 
 /// The racks of all brokers: their number, or a name for each broker.
 #[derive(Clone, Debug, PartialEq, Eq)]

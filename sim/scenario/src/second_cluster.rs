@@ -138,7 +138,7 @@ impl Scenario {
     }
 
     /// The topics that the mirror creates in the first cluster: its own, and in the target the copies.
-    pub fn mirror_topics(&self) -> Vec<Topic> {
+    pub(crate) fn mirror_topics(&self) -> Vec<Topic> {
         let Some(second) = &self.second_cluster else { return Vec::new() };
         let config = second.mirror.settings();
         if !second.is_source {

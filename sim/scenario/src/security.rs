@@ -198,7 +198,7 @@ impl Listener {
 
 impl Security {
     /// The mechanism of a listener that names none.
-    pub const MECHANISM: Mechanism = Mechanism::Scram(security::ScramMechanism::Sha512);
+    pub(crate) const MECHANISM: Mechanism = Mechanism::Scram(security::ScramMechanism::Sha512);
 
     /// The listeners for clients, for brokers, and of controllers.
     pub fn listeners(&self) -> [ListenerSecurity; 3] {

@@ -42,12 +42,7 @@ impl Topology {
 
 impl Scenario {
     /// The version or folder of each Apache Kafka that a server runs at some time. Empty for a run of the model.
-    /// The release of `upgrade_from` is left out.
-    pub fn kafka_versions(&self) -> BTreeMap<Release, &str> {
-        self.installed_kafkas().into_iter().filter_map(|(release, it)| Some((release?, it))).collect()
-    }
-
-    /// [`Scenario::kafka_versions`], and the release of `upgrade_from` under `None`.
+    /// The release of `upgrade_from` stands under `None`.
     pub fn installed_kafkas(&self) -> BTreeMap<Option<Release>, &str> {
         let Some(kafka) = &self.kafka else { return BTreeMap::new() };
         let first = self.servers().map(|node| self.first_kafka(node));

@@ -53,7 +53,7 @@ impl Agenda {
 
     /// The first node whose time is `now` or earlier. Removes its time.
     #[inline]
-    pub fn take_due(&mut self, now: Instant) -> Option<NodeIndex> {
+    pub(crate) fn take_due(&mut self, now: Instant) -> Option<NodeIndex> {
         if self.tree[1] > now || self.tree[1] == Instant::FOREVER {
             return None;
         }

@@ -52,7 +52,7 @@ impl Latency {
 
     /// Like `draw`, in nanoseconds.
     #[inline]
-    pub fn draw_nanos(&self, rng: &mut Rng) -> u64 {
+    pub(crate) fn draw_nanos(&self, rng: &mut Rng) -> u64 {
         let above = (u128::from(self.spread_us) * u128::from(exponential(rng.next_u64()))) >> FRACTION;
         let above = u64::try_from(above).unwrap_or(u64::MAX);
         self.min_us.saturating_add(above).min(self.max_us).saturating_mul(1_000)

@@ -359,30 +359,30 @@ impl World {
 
     /// Whether a process ends or starts in this instant.
     #[inline]
-    pub fn has_other_processes(&self) -> bool {
+    pub(crate) fn has_other_processes(&self) -> bool {
         !self.instant.ends.is_empty() || !self.instant.starts.is_empty()
     }
 
     /// The nodes whose processes ended in this instant.
-    pub fn take_ended_nodes(&mut self) -> Vec<NodeIndex> {
+    pub(crate) fn take_ended_nodes(&mut self) -> Vec<NodeIndex> {
         std::mem::take(&mut self.instant.ends)
     }
 
     /// The nodes whose processes start in this instant, each with its new state machine.
-    pub fn take_starts(&mut self) -> Vec<(NodeIndex, Node)> {
+    pub(crate) fn take_starts(&mut self) -> Vec<(NodeIndex, Node)> {
         let starts = std::mem::take(&mut self.instant.starts);
         starts.into_iter().map(|index| (index, self.slots[index].new_process())).collect()
     }
 
     /// The nodes that may have something to do in this instant, in order. Give the list back with `put_back_ready`.
     #[inline]
-    pub fn take_ready(&mut self) -> Vec<NodeIndex> {
+    pub(crate) fn take_ready(&mut self) -> Vec<NodeIndex> {
         std::mem::take(&mut self.instant.ready)
     }
 
     /// Takes back the list of `take_ready`, so that its memory is used again.
     #[inline]
-    pub fn put_back_ready(&mut self, mut ready: Vec<NodeIndex>) {
+    pub(crate) fn put_back_ready(&mut self, mut ready: Vec<NodeIndex>) {
         ready.clear();
         if self.instant.ready.is_empty() {
             self.instant.ready = ready;
@@ -640,7 +640,7 @@ impl World {
     }
 
     /// Ends all processes, for an engine whose nodes are tasks.
-    pub fn end_all_processes(&mut self) {
+    pub(crate) fn end_all_processes(&mut self) {
         self.slots.iter_mut().for_each(Slot::stop);
     }
 

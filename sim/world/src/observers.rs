@@ -115,7 +115,7 @@ impl Observing {
     }
 
     /// Shows all that was postponed to `other`, in the same batches.
-    pub fn show_to(&mut self, other: &mut Observing) {
+    pub(crate) fn show_to(&mut self, other: &mut Observing) {
         let Observing::Postponed(all) = self else { return };
         for observation in all.drain(..) {
             match observation {

@@ -149,7 +149,7 @@ impl Slot {
     }
 
     /// A new state machine for the current process. It has no memory of earlier ones; only the disk is the same.
-    pub fn new_process(&mut self) -> Node {
+    pub(crate) fn new_process(&mut self) -> Node {
         let mut life = Rng::named(self.seed, &format!("{}/life/{}", self.id, self.incarnation));
         let setup = NodeSetup { seed: life.next_u64(), ..self.setup.clone() };
         let node = Node::new(setup.clone(), self.role.clone());
@@ -239,7 +239,7 @@ impl Slot {
     }
 
     #[inline]
-    pub fn receive_disk(&mut self, at: Instant, nth: u64, reply: DiskReply) {
+    pub(crate) fn receive_disk(&mut self, at: Instant, nth: u64, reply: DiskReply) {
         if self.life != Life::Down {
             self.enqueue((at, InputOrder::Disk, self.id, nth), Input::Disk(reply));
         }

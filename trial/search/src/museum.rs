@@ -6,7 +6,7 @@ use trial_sim::{check, scenario::file::Coordination};
 
 /// Whether only clusters with transactions can have one of these bugs, according to their area. A mutant has no
 /// story, so its name says it.
-pub fn need_transactions(bugs: Museum) -> bool {
+pub(crate) fn need_transactions(bugs: Museum) -> bool {
     // Most searches plant nothing, and need not read the stories.
     bugs != Museum::CLOSED
         && (bugs.bugs().any(|bug| is_mutant(bug) && bug.slug().contains("transaction"))
@@ -14,7 +14,7 @@ pub fn need_transactions(bugs: Museum) -> bool {
 }
 
 /// Whether only clusters on ZooKeeper can have one of these bugs, according to their area or their check.
-pub fn need_zookeeper(bugs: Museum) -> bool {
+pub(crate) fn need_zookeeper(bugs: Museum) -> bool {
     let is_there =
         |bug: Bug| check::info(bug.caught_by()).is_some_and(|it| !it.applies_under(Coordination::KRaft));
     bugs != Museum::CLOSED
@@ -23,7 +23,7 @@ pub fn need_zookeeper(bugs: Museum) -> bool {
 }
 
 /// Whether only consumer groups show one of these bugs, according to their area. A mutant has no area, so its check decides.
-pub fn need_groups(bugs: Museum) -> bool {
+pub(crate) fn need_groups(bugs: Museum) -> bool {
     bugs != Museum::CLOSED
         && (bugs
             .bugs()
@@ -32,27 +32,27 @@ pub fn need_groups(bugs: Museum) -> bool {
 }
 
 /// Whether only the work of an operator shows one of these bugs, according to their area.
-pub fn need_operators(bugs: Museum) -> bool {
+pub(crate) fn need_operators(bugs: Museum) -> bool {
     bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "operators" && bugs.has(it.bug.0))
 }
 
 /// Whether only TLS, SASL or ACLs show one of these bugs, according to their area.
-pub fn need_security(bugs: Museum) -> bool {
+pub(crate) fn need_security(bugs: Museum) -> bool {
     bugs != Museum::CLOSED && stories().iter().any(|it| it.area == "security" && bugs.has(it.bug.0))
 }
 
 /// Whether only share groups show one of these bugs.
-pub fn need_shares(bugs: Museum) -> bool {
+pub(crate) fn need_shares(bugs: Museum) -> bool {
     bugs.bugs().any(|bug| bug.slug().starts_with("share-"))
 }
 
 /// Whether only quotas show one of these bugs.
-pub fn need_quotas(bugs: Museum) -> bool {
+pub(crate) fn need_quotas(bugs: Museum) -> bool {
     bugs.bugs().any(|bug| bug.caught_by() == "quotas_are_kept")
 }
 
 /// Whether only damaged files show one of these bugs.
-pub fn need_damage(bugs: Museum) -> bool {
+pub(crate) fn need_damage(bugs: Museum) -> bool {
     Bug::ALL.iter().any(|bug| bugs.has(*bug) && bug.caught_by() == "recovery_keeps_undamaged")
 }
 

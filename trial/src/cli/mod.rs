@@ -77,7 +77,6 @@ use clap::{Args, FromArgMatches, Parser, Subcommand, ValueEnum, error::ErrorKind
 use trial_library::{arguments, exit, museum::planted, scenario::named};
 use trial_model::printable::printable;
 
-use crate::report::Build;
 use crate::{
     inspect::{compare, look, names, world_line},
     interrupt,
@@ -87,6 +86,7 @@ use command_line::{command_line, drop_useless_options};
 pub use exit::Exit;
 use output::Output;
 use reports::{ReportArg, ReportKind};
+pub use trial_library::report::Build;
 
 /// Trial runs a whole Kafka cluster in a simulation, breaks it, and repeats each failure from its seed.
 #[derive(Parser)]

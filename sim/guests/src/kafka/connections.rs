@@ -144,7 +144,7 @@ impl Connections {
     }
 
     /// Sends the server a request, and ignores the response.
-    pub fn ask_itself(&mut self, request: Request) {
+    pub(crate) fn ask_itself(&mut self, request: Request) {
         let (from, connection, correlation) = (self.node, ConnectionId(0), CorrelationId(0));
         self.waiting.push_back(Input::Request { from, connection, correlation, request: Box::new(request) });
     }
@@ -169,7 +169,12 @@ impl Connections {
     }
 
     /// Asks for the server's versions, if a request needs them. Returns whether they are known.
-    pub fn learn_versions(&mut self, sockets: &mut Sockets, kafka: &Installation, shared: &Shared) -> bool {
+    pub(crate) fn learn_versions(
+        &mut self,
+        sockets: &mut Sockets,
+        kafka: &Installation,
+        shared: &Shared,
+    ) -> bool {
         match &self.asking {
             _ if self.versions.is_some() || self.waiting.is_empty() => {}
             None => {
@@ -318,7 +323,7 @@ impl Connections {
     }
 
     /// Whether a report is about one of these connections.
-    pub fn is_subject_of(&self, report: &Report) -> bool {
+    pub(crate) fn is_subject_of(&self, report: &Report) -> bool {
         let (Report::Sent(socket, _) | Report::StoppedSending(socket) | Report::Closed(socket)) = report
         else {
             return false;

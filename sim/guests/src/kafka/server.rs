@@ -152,7 +152,7 @@ impl Server {
     }
 
     /// Takes what a combined controller has done in the last step.
-    pub fn take_controller_effects(&mut self) -> Option<(NodeId, Effects)> {
+    pub(crate) fn take_controller_effects(&mut self) -> Option<(NodeId, Effects)> {
         self.plan.controller.as_mut().map(|it| (it.node, std::mem::take(&mut it.effects)))
     }
 

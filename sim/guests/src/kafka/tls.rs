@@ -107,16 +107,16 @@ pub enum Decrypted {
 
 impl TlsSockets {
     /// A socket belongs to a connection between two servers. `tls` is that of the listener.
-    pub fn await_hello(&mut self, socket: SocketId, tls: Option<ClientAuth>) {
+    pub(crate) fn await_hello(&mut self, socket: SocketId, tls: Option<ClientAuth>) {
         self.0.extend(tls.map(|auth| (socket, TlsSocket { auth, owes_hello: true, ..TlsSocket::default() })));
     }
 
-    pub fn awaits_hello(&self, socket: SocketId) -> bool {
+    pub(crate) fn awaits_hello(&self, socket: SocketId) -> bool {
         self.0.get(&socket).is_some_and(|it| it.tunnel.is_none())
     }
 
     /// The peer's hello has arrived at `own`, which is the client or the server of the connection.
-    pub fn take_hello(
+    pub(crate) fn take_hello(
         &mut self,
         socket: SocketId,
         own: NodeId,

@@ -91,7 +91,7 @@ impl Addresses {
     }
 
     /// Gives a node an unused address in the upper half of its network.
-    pub fn renumber(&mut self, node: NodeId) {
+    pub(crate) fn renumber(&mut self, node: NodeId) {
         let old = self.present(node);
         let mut all = (0x8001..0xff00).map(|nth| Ipv4Addr::from_bits((old.to_bits() & !0xffff) | nth));
         if let Some(host) = self.hosts.iter_mut().find(|it| it.address == old)
@@ -103,7 +103,7 @@ impl Addresses {
         }
     }
 
-    pub fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
+    pub(crate) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
         self.nodes.get(&address).copied()
     }
 
@@ -125,7 +125,7 @@ impl Addresses {
     }
 
     /// The listeners with this address.
-    pub fn listeners_at(&self, to: SocketAddrV4, is_own_machine: bool) -> Vec<&BrokerListener> {
+    pub(crate) fn listeners_at(&self, to: SocketAddrV4, is_own_machine: bool) -> Vec<&BrokerListener> {
         let node = self.node_at(*to.ip()).filter(|it| it.role() == NodeRole::Broker);
         let is_dialled = |it: &&BrokerListener| match fixed_address(it) {
             Some(address) if address.is_loopback() || address.is_unspecified() => is_own_machine,
@@ -136,7 +136,7 @@ impl Addresses {
     }
 
     /// The broker that a connection reaches. Brokers that share an address take turns, as all do at `localhost:9092`.
-    pub fn broker_at(&self, to: SocketAddrV4, is_own_machine: bool, turn: u32) -> Option<NodeId> {
+    pub(crate) fn broker_at(&self, to: SocketAddrV4, is_own_machine: bool, turn: u32) -> Option<NodeId> {
         let node = self.node_at(*to.ip()).filter(|it| it.role() == NodeRole::Broker);
         let dialled = self.listeners_at(to, is_own_machine);
         let listens = |broker: &NodeId| {
@@ -149,7 +149,7 @@ impl Addresses {
     }
 
     /// The names by which a program may reach a broker. Its certificate has them all.
-    pub fn certified_names(&self, broker: NodeId) -> Vec<String> {
+    pub(crate) fn certified_names(&self, broker: NodeId) -> Vec<String> {
         let usual = [
             broker.to_string(),
             KAFKA.into(),

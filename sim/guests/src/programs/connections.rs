@@ -137,12 +137,12 @@ impl Connections {
         self.all.values().any(|it| it.socket == socket && !matches!(it.link, Link::Program))
     }
 
-    pub fn socket_to(&self, peer: NodeId, end: StreamEnd) -> Option<SocketId> {
+    pub(crate) fn socket_to(&self, peer: NodeId, end: StreamEnd) -> Option<SocketId> {
         self.all.get(&(peer, end)).map(|it| it.socket)
     }
 
     /// The socket that an input is for, if the machine has opened its connection.
-    pub fn socket_for(&self, input: &Input) -> Option<SocketId> {
+    pub(crate) fn socket_for(&self, input: &Input) -> Option<SocketId> {
         let (Input::Response { from: peer, channel, .. } | Input::Disconnected { peer, channel, .. }) = input
         else {
             return None;

@@ -72,7 +72,7 @@ impl Ending {
     }
 
     /// The chaos phase begins so late.
-    pub fn postpone(&mut self, delay: Duration) {
+    pub(crate) fn postpone(&mut self, delay: Duration) {
         (self.chaos_ends, self.deadline) = (self.chaos_ends + delay, self.deadline + delay);
     }
 
@@ -82,7 +82,7 @@ impl Ending {
     }
 
     /// Clients still send input at `now`, so the wait for idle programs begins later.
-    pub fn await_input(&mut self, now: Instant) {
+    pub(crate) fn await_input(&mut self, now: Instant) {
         let delay = Duration::from_secs(now.since(self.chaos_ends).as_secs());
         self.postpone(delay);
         (self.overhang, self.idle_from) = (self.overhang.saturating_sub(delay), now + self.quiet);

@@ -233,16 +233,16 @@ impl Guest {
     }
 
     /// A thread stalls from `now` on. That time is neither idle, nor part of the grace after SIGTERM.
-    pub fn excuse_delay(&mut self, now: Instant, delay: Duration) {
+    pub(crate) fn excuse_delay(&mut self, now: Instant, delay: Duration) {
         self.active = self.active.max(now + delay);
         self.killed_at = self.killed_at.map(|it| it + delay);
     }
 
-    pub fn has_reached_a_broker(&self) -> bool {
+    pub(crate) fn has_reached_a_broker(&self) -> bool {
         self.connections.has_reached_a_broker
     }
 
-    pub fn take_facts(&mut self) -> Vec<WireFact> {
+    pub(crate) fn take_facts(&mut self) -> Vec<WireFact> {
         std::mem::take(&mut self.connections.observer.facts)
     }
 
@@ -261,7 +261,7 @@ impl Guest {
     }
 
     /// Ends the program for good, at its next step.
-    pub fn retire(&mut self) {
+    pub(crate) fn retire(&mut self) {
         self.until = Some(Instant::ZERO);
     }
 
@@ -427,7 +427,7 @@ impl Guest {
         }
     }
 
-    pub fn write_keys(&mut self) {
+    pub(crate) fn write_keys(&mut self) {
         self.machine.rescan_files();
         if self.has_https {
             self.connections.refused.extend(super::services::https::write_authority(&self.machine).err());

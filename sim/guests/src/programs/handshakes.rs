@@ -140,7 +140,7 @@ impl Handshakes {
     }
 
     /// Whether SASL must see this frame only after all earlier requests have their responses.
-    pub fn wants_silence(&self, frame: &[u8]) -> bool {
+    pub(crate) fn wants_silence(&self, frame: &[u8]) -> bool {
         self.sasl.as_ref().is_some_and(|it| it.user().is_none() || frame.starts_with(&[0, 17]))
     }
 

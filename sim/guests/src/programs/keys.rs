@@ -58,7 +58,7 @@ impl Keys {
     }
 
     /// The certificate that the program has shown. One that it has brought along is from an authority that no broker trusts.
-    pub fn shown_in(&self, session: &ServerConnection) -> Option<Certificate> {
+    pub(crate) fn shown_in(&self, session: &ServerConnection) -> Option<Certificate> {
         session.peer_certificates()?;
         let own = self.issued.iter().rev().find(|(written, _)| simulated::is_shown(session, written));
         let foreign = || Certificate {

@@ -117,17 +117,17 @@ impl Observer {
     }
 
     /// Notes bytes that cannot be decoded. `what` follows the name of the program.
-    pub fn cannot_read(&mut self, need: Need, what: impl Into<String>) {
+    pub(crate) fn cannot_read(&mut self, need: Need, what: impl Into<String>) {
         self.facts.push(WireFact::Unreadable(Gap::new(need, what)));
     }
 
     /// Notes a Produce request of which some records cannot be decoded.
-    pub fn cannot_read_records(&mut self) {
+    pub(crate) fn cannot_read_records(&mut self) {
         self.cannot_read(Need::Records, "sent records that cannot be decoded");
     }
 
     /// Notes a frame that a broker of Apache Kafka may have understood, although Trial has not.
-    pub fn cannot_read_frame(&mut self, api: ApiKey) {
+    pub(crate) fn cannot_read_frame(&mut self, api: ApiKey) {
         use ApiKey::*;
         match api {
             Produce

@@ -75,7 +75,7 @@ impl Peers {
     }
 
     /// Ends a step. Returns until when a failed lookup may keep the program from its work.
-    pub fn note_lookups(&mut self, now: Instant, server: &mut NameServer) -> Instant {
+    pub(crate) fn note_lookups(&mut self, now: Instant, server: &mut NameServer) -> Instant {
         let hits = std::mem::take(&mut server.hits);
         for id in &hits {
             if let Some(active) = self.active(FaultId(*id)) {

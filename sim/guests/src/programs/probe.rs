@@ -69,7 +69,7 @@ impl Probe {
     }
 
     /// The same for a process that has run for a while, so its first attempt needs no pause.
-    pub fn begin_at_once(&mut self, now: Instant) {
+    pub(crate) fn begin_at_once(&mut self, now: Instant) {
         self.begin(now);
         self.due = self.due.map(|_| now);
     }
@@ -79,7 +79,7 @@ impl Probe {
     }
 
     /// Whether `retries` attempts in a row have failed.
-    pub fn is_unhealthy(&self) -> bool {
+    pub(crate) fn is_unhealthy(&self) -> bool {
         self.ready.retries.is_some_and(|most| self.streak >= most)
     }
 

@@ -67,7 +67,7 @@ impl Readiness {
     }
 
     /// Whether its process runs, and has clearly outlived those that failed.
-    pub fn stays_up(&self, now: Instant) -> bool {
+    pub(crate) fn stays_up(&self, now: Instant) -> bool {
         let outlives = |at| now.since(at) > self.longest_failed_life * 3 / 2 + Duration::from_secs(1);
         self.status.is_none() && self.started.is_some_and(|at| self.failures == 0 || outlives(at))
     }

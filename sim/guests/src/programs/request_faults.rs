@@ -83,7 +83,7 @@ impl RequestFaults {
     }
 
     /// When a fault last hit a request.
-    pub fn last_hit(&self) -> Option<Instant> {
+    pub(crate) fn last_hit(&self) -> Option<Instant> {
         self.all.iter().filter_map(|it| it.hits.last().copied()).max()
     }
 
@@ -161,7 +161,7 @@ impl Interference {
     }
 
     /// The part of a request that reaches the broker.
-    pub fn for_broker(&mut self, request: Request) -> Option<Request> {
+    pub(crate) fn for_broker(&mut self, request: Request) -> Option<Request> {
         match (&mut self.refusal, request) {
             (_, request) if self.after => Some(request),
             // The broker's session needs the new offsets. A fetch with an error does not wait.

@@ -22,7 +22,7 @@ impl Partition {
     /// Whether the leader of `epoch` may lack the record at `offset` although it is committed: an unclean election
     /// chose the leader, which began after another election, or whose log is not known. Replicas that have not heard of
     /// a later leader truncate their logs to this one.
-    pub fn may_be_lacked_in(&self, epoch: LeaderEpoch, offset: Offset) -> bool {
+    pub(crate) fn may_be_lacked_in(&self, epoch: LeaderEpoch, offset: Offset) -> bool {
         let is_unknown = |elected: &LeaderElection| {
             let leader = elected.leader.and_then(|leader| self.replica(leader));
             elected.unclean && leader.is_some_and(|leader| leader.opaque)

@@ -20,7 +20,7 @@ impl Partition {
     ///
     /// A leader that has deleted records cannot tell where a follower's log differs from them. The follower may keep
     /// other records there, and return them as a leader until it learns of the deletion.
-    pub fn may_return_deleted(&self, offset: Offset) -> bool {
+    pub(crate) fn may_return_deleted(&self, offset: Offset) -> bool {
         offset < self.committed_log.start
     }
 

@@ -22,7 +22,7 @@ impl Broker {
     /// Suppose a broker restarts, its new process registers, and the session expires. Then a delayed registration of
     /// the old process arrives and is accepted. From now on the heartbeats of the new process are stale. It does not
     /// register again, as Kafka's `BrokerLifecycleManager` does not either.
-    pub fn is_shut_out(&self) -> bool {
+    pub(crate) fn is_shut_out(&self) -> bool {
         let life = |epoch: Option<BrokerEpoch>| {
             self.lives.iter().find(|(known, _)| Some(*known) == epoch).map(|(_, incarnation)| *incarnation)
         };

@@ -50,7 +50,7 @@ impl ExcuseState for CompactedMarkers {
 
 impl Scene<'_> {
     /// Whether a partition may have lost markers, or other records of transactions.
-    pub fn may_lack_markers(&self, partition: &Partition) -> bool {
+    pub(crate) fn may_lack_markers(&self, partition: &Partition) -> bool {
         self.grants(&EXCUSE, self.lacks_marker(partition) || self.may_lack_records(partition))
             || self.grants(&super::missing_snapshots::EXCUSE, self.may_forget_transactions(partition))
     }

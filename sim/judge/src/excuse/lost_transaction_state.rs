@@ -27,7 +27,7 @@ impl Scene<'_> {
     }
 
     /// Whether a transaction coordinator may have lost what it knew.
-    pub fn has_lost_transaction_state(&self) -> bool {
+    pub(crate) fn has_lost_transaction_state(&self) -> bool {
         let coordinates = |it: &&Partition| self.cluster.topic_name(it.id.topic) == Some(TRANSACTIONS_TOPIC);
         let mut logs = self.cluster.partitions.iter().filter(coordinates);
         logs.any(|log| self.may_lack_records(log))

@@ -54,7 +54,7 @@ impl ExcuseState for RefusedBatches {
 
 impl History {
     /// Whether the partition has acknowledged a later record of the same producer.
-    pub fn is_overtaken(&self, sent: &SentRecord) -> bool {
+    pub(crate) fn is_overtaken(&self, sent: &SentRecord) -> bool {
         let later = self.records.iter().rev().take_while(|it| it.at >= sent.at);
         let mut later =
             later.filter(|it| (it.node, it.place) == (sent.node, sent.place) && it.nth > sent.nth);

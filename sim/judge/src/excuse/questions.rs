@@ -32,7 +32,7 @@ impl Scene<'_> {
     }
 
     /// The same for one replica, which may also have diverged, or be shorter because a file of its log was damaged.
-    pub fn excuses_replica(&self, partition: &Partition, node: NodeId) -> bool {
+    pub(crate) fn excuses_replica(&self, partition: &Partition, node: NodeId) -> bool {
         self.has_diverged(partition, node)
             || self.has_passed_forgotten(partition, node)
             || self.excuses_losses_in(partition)
@@ -69,7 +69,7 @@ impl Scene<'_> {
 
     /// Whether a client may be told the end `offset` of a partition although it knew `before`. `isolated` clients read
     /// only committed records.
-    pub fn excuses_lower_end(
+    pub(crate) fn excuses_lower_end(
         &self,
         partition: &Partition,
         before: Offset,

@@ -69,7 +69,7 @@ impl Groups {
 
     /// Whether a former coordinator confuses two members with the same `group.instance.id`. It did not know that it
     /// had been replaced when `instance` joined, so it still takes another member for the owner of that id.
-    pub fn is_mistaken_for(&self, group: &Group, instance: &Instance) -> bool {
+    pub(crate) fn is_mistaken_for(&self, group: &Group, instance: &Instance) -> bool {
         let other = |member: &MemberId| {
             let known = group.instances.iter().find(|it| it.member == *member);
             known.is_some_and(|it| it.name == instance.name && it.member != instance.member)

@@ -63,7 +63,7 @@ impl ExcuseState for ReplacedMoves {
 
 impl Partition {
     /// Whether its reassignment waits for a replica that it removes.
-    pub fn moves_for_ever(&self) -> bool {
+    pub(crate) fn moves_for_ever(&self) -> bool {
         self.moving.as_ref().is_some_and(|it| it.adding.iter().any(|broker| it.removing.contains(broker)))
     }
 }

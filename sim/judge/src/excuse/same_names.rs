@@ -22,7 +22,7 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Cluster {
     /// Whether the topic's name may mean another topic, too: it was deleted, or another topic has had the same name.
     /// Clients that know topics only by name may confuse them.
-    pub fn is_ambiguous(&self, topic: TopicId) -> bool {
+    pub(crate) fn is_ambiguous(&self, topic: TopicId) -> bool {
         self.is_deleted(topic) || self.is_name_deleted(topic) || self.has_namesake(topic)
     }
 }

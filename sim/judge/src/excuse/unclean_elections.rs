@@ -23,13 +23,13 @@ pub(super) const EXCUSE: Excuse = Excuse {
 impl Partition {
     /// Whether the controllers have just elected a leader that may lack committed records, as the topic permits. What
     /// it lacks is given up, before the leader begins.
-    pub fn gives_up_records(&self) -> bool {
+    pub(crate) fn gives_up_records(&self) -> bool {
         self.rules.may_be_unclean() && self.conceded
     }
 
     /// Whether the last unclean election chose `node`, and no leader has begun since. The node is then alone in the ISR
     /// and may lack committed records.
-    pub fn is_conceded_to(&self, node: NodeId) -> bool {
+    pub(crate) fn is_conceded_to(&self, node: NodeId) -> bool {
         let last = self.elected.iter().rev().find(|elected| elected.unclean);
         self.conceded && last.is_some_and(|last| last.leader == Some(node))
     }

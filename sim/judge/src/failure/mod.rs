@@ -193,7 +193,7 @@ impl ProcessExit<'_> {
     }
 
     /// Whether it died of a fault signal or an uncaught exception. That is a failure after SIGTERM, too.
-    pub fn is_crash(&self) -> bool {
+    pub(crate) fn is_crash(&self) -> bool {
         let is_uncaught = |trace: StackTrace| {
             trace.is_of_main && !trace.chain.iter().all(|it| INTERRUPTIONS.contains(&it.short_type()))
         };
@@ -203,7 +203,7 @@ impl ProcessExit<'_> {
     }
 
     /// Whether the exit code only repeats a `FAIL` line. `verify` may print that at any time.
-    pub fn repeats_printed_failure(&self, at_any_time: bool) -> bool {
+    pub(crate) fn repeats_printed_failure(&self, at_any_time: bool) -> bool {
         let Some(last) = self.lines.iter().rposition(|it| failure_in(&it.text).is_some()) else {
             return false;
         };
@@ -246,7 +246,7 @@ impl FailureReader {
     }
 
     /// A broken assertion of an SDK. Its message is constant. `details` begin with its place, if that is known.
-    pub fn asserted(&self, name: &str, message: &str, details: &str) -> Violation {
+    pub(crate) fn asserted(&self, name: &str, message: &str, details: &str) -> Violation {
         let place = details.split('{').next().unwrap_or_default().trim();
         let place = if place.is_empty() { String::new() } else { format!(" ({place})") };
         Violation::new(

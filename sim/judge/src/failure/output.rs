@@ -131,7 +131,7 @@ impl ProgramOutput {
     }
 
     /// A sentence for each program whose log has a line that begins like a failure.
-    pub fn logged_failures(
+    pub(crate) fn logged_failures(
         &self,
         is_only_logged: impl Fn(NodeId, &str) -> bool,
         names: &RunNames,

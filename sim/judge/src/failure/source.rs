@@ -75,7 +75,7 @@ impl SourceFiles {
 
     /// The text of a line, with as many lines before it as make it unique in its file: Go has many a `panic(err)`.
     /// `None` unless one file fits the end of the path better than all others.
-    pub fn statement(&self, path: &str, line: usize) -> Option<String> {
+    pub(crate) fn statement(&self, path: &str, line: usize) -> Option<String> {
         let fit = |file: &SourceFile| {
             file.path.iter().rev().zip(Path::new(path).iter().rev()).take_while(|(a, b)| a == b).count()
         };
@@ -96,7 +96,7 @@ impl SourceFiles {
     }
 
     /// The words of a message that its format string has. `None` if no source has such a string.
-    pub fn literal_words<'a>(&self, words: &'a [String]) -> Option<Vec<&'a str>> {
+    pub(crate) fn literal_words<'a>(&self, words: &'a [String]) -> Option<Vec<&'a str>> {
         if words.len() < 2 {
             return None;
         }

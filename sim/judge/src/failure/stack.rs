@@ -73,7 +73,7 @@ impl Exception {
         Exception { kind: kind.trim().into(), message: message.trim().into(), frames, backtrace: Vec::new() }
     }
 
-    pub fn short_type(&self) -> &str {
+    pub(crate) fn short_type(&self) -> &str {
         self.kind.rsplit('.').next().unwrap_or_default()
     }
 }
@@ -103,7 +103,7 @@ impl Frame {
     }
 
     /// The name of the function without its class, also one with digits or an alias. If it has none, that of the file.
-    pub fn function_name(&self) -> &str {
+    pub(crate) fn function_name(&self) -> &str {
         // Node prints `Timeout.onError [as _onTimeout]`, and Java numbers its lambdas: `lambda$commit$3`.
         let function = self.function.split(" [as ").next().unwrap_or_default().trim_end_matches("[...]");
         let name = function.rsplit('.').next().unwrap_or_default();
@@ -112,7 +112,7 @@ impl Frame {
     }
 
     /// The name of the function. If it has none or a generated one, that of the file.
-    pub fn short_name(&self) -> &str {
+    pub(crate) fn short_name(&self) -> &str {
         let name = self.function.trim_end_matches("[...]").rsplit('.').next().unwrap_or_default();
         let is_plain = !name.is_empty() && name.chars().all(|it| it.is_alphabetic() || it == '_');
         if is_plain { name } else { self.file_name().split('.').next().unwrap_or_default() }

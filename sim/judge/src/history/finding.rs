@@ -134,7 +134,7 @@ impl History {
     }
 
     /// The record to which the client gave this number.
-    pub fn record_of(&self, node: NodeId, tag: RecordTag) -> Option<&SentRecord> {
+    pub(crate) fn record_of(&self, node: NodeId, tag: RecordTag) -> Option<&SentRecord> {
         self.tagged(node, tag.0).map(|at| &self.records[at as usize])
     }
 
@@ -156,7 +156,7 @@ impl History {
 
     /// Whether one partition's topic was deleted and the other's created under the same name. Clients know topics by
     /// name. Until all brokers have heard of the change, clients may go back and forth between the two.
-    pub fn are_namesakes(&self, one: TopicPartition, other: TopicPartition) -> bool {
+    pub(crate) fn are_namesakes(&self, one: TopicPartition, other: TopicPartition) -> bool {
         if one.topic == other.topic || one.partition != other.partition || !self.renewed {
             return false;
         }

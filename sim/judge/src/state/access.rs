@@ -60,12 +60,12 @@ impl Access {
     }
 
     /// The offsets after each change of an ACL, from `from` on.
-    pub fn ends_from(&self, from: Offset) -> impl Iterator<Item = Offset> {
+    pub(crate) fn ends_from(&self, from: Offset) -> impl Iterator<Item = Offset> {
         self.changes.range(from..).map(|(at, _)| at.next())
     }
 
     /// The ACLs after the records before `end`.
-    pub fn acls_before(&self, end: Offset) -> BTreeSet<&Acl> {
+    pub(crate) fn acls_before(&self, end: Offset) -> BTreeSet<&Acl> {
         let mut acls = BTreeSet::new();
         for (acl, is_added) in self.changes.range(..end).map(|(_, change)| change) {
             let _ = if *is_added { acls.insert(acl) } else { acls.remove(acl) };
@@ -74,7 +74,7 @@ impl Access {
     }
 
     /// Whether the newest ACLs still deny a node a right that it was refused for.
-    pub fn still_lacks(&self, config: &SecurityConfig, node: NodeId) -> bool {
+    pub(crate) fn still_lacks(&self, config: &SecurityConfig, node: NodeId) -> bool {
         let Some(refused) = self.refused.get(&node).filter(|it| !it.lacked.is_empty()) else { return false };
         let acls = self.acls_before(Offset(u64::MAX));
         // The right to write some topic gives a producer its id, too. Kafka tries the name `hardcode` for the default.

@@ -31,7 +31,7 @@ impl Calm {
     }
 
     /// Whether no unplanned trouble has hit a server or this client.
-    pub fn holds_for(&self, client: NodeId) -> bool {
+    pub(crate) fn holds_for(&self, client: NodeId) -> bool {
         !self.is_over && !self.hit.contains(client)
     }
 }

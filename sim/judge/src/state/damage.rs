@@ -139,7 +139,7 @@ impl Partition {
     }
 
     /// The first offset from `offset` on whose record damage has taken neither from the replica on `node` nor from its leader.
-    pub fn first_undamaged(&self, node: NodeId, mut offset: Offset) -> Offset {
+    pub(crate) fn first_undamaged(&self, node: NodeId, mut offset: Offset) -> Offset {
         let epoch = self.replica(node).map(|replica| replica.epoch);
         let leader = self.leaderships.iter().rev().find(|led| Some(led.epoch) == epoch).map(|led| led.node);
         let is_lacked =
@@ -182,7 +182,7 @@ impl Partition {
     }
 
     /// Whether damage explains that a log which ended at `before` was recovered only up to `end`.
-    pub fn is_cut_by_damage(&self, node: NodeId, clean: bool, end: Offset, before: Offset) -> bool {
+    pub(crate) fn is_cut_by_damage(&self, node: NodeId, clean: bool, end: Offset, before: Offset) -> bool {
         let mut own = self.damaged.iter().filter(|it| it.are_lacked_by(node) && it.to > end);
         end < before && own.any(|it| !clean || it.to >= before)
     }
@@ -199,7 +199,7 @@ impl Partition {
     }
 
     /// Whether damage has taken the record at `offset`, sent at `sent`, from a replica that has led since.
-    pub fn is_damaged_at(&self, offset: Offset, sent: Instant) -> bool {
+    pub(crate) fn is_damaged_at(&self, offset: Offset, sent: Instant) -> bool {
         self.is_damaged_between(offset, Offset(offset.0.saturating_add(1)), sent)
     }
 
@@ -214,7 +214,7 @@ impl Partition {
 
     /// Whether a damaged batch in the leader's log is the next one for a reader at `next`. Consumers and followers wait there
     /// for ever, until another replica leads.
-    pub fn stops_readers(&self, next: Offset) -> bool {
+    pub(crate) fn stops_readers(&self, next: Offset) -> bool {
         let leader = self.truth.as_ref().and_then(|state| state.leader);
         leader.is_some_and(|leader| self.stops_readers_on(leader, next))
     }
@@ -233,12 +233,12 @@ impl Partition {
     }
 
     /// The same for a consumer, which may read from a follower.
-    pub fn stops_consumers(&self, next: Offset) -> bool {
+    pub(crate) fn stops_consumers(&self, next: Offset) -> bool {
         self.stops_readers(next) || self.read_followers.iter().any(|node| self.stops_readers_on(*node, next))
     }
 
     /// Whether a reader of the whole log comes to a damaged batch of the leader.
-    pub fn has_unreadable_batch(&self) -> bool {
+    pub(crate) fn has_unreadable_batch(&self) -> bool {
         let leader = self.truth.as_ref().and_then(|state| state.leader);
         leader
             .is_some_and(|leader| self.damaged.iter().any(|it| it.stops_readers && it.are_lacked_by(leader)))

@@ -55,7 +55,7 @@ impl Ensemble {
     }
 
     /// Whether the present process of a client has a session that ZooKeeper has not closed.
-    pub fn has_session(&self, client: NodeId) -> bool {
+    pub(crate) fn has_session(&self, client: NodeId) -> bool {
         self.believed.get(&client).is_some_and(|session| self.sessions.contains_key(session))
     }
 

@@ -185,7 +185,7 @@ impl Groups {
     }
 
     /// Whether a coordinator of this epoch has ended since `since`.
-    pub fn was_restarted(&self, by: TopicPartition, epoch: LeaderEpoch, since: Instant) -> bool {
+    pub(crate) fn was_restarted(&self, by: TopicPartition, epoch: LeaderEpoch, since: Instant) -> bool {
         self.hosted.iter().any(|it| (it.partition, it.epoch) == (by, epoch) && it.until >= Some(since))
     }
 
@@ -487,7 +487,7 @@ impl Group {
     }
 
     /// Whether the group has now committed more of a partition than before.
-    pub fn advances_in(&self, partition: TopicPartition, now: Instant) -> bool {
+    pub(crate) fn advances_in(&self, partition: TopicPartition, now: Instant) -> bool {
         self.progress_in(partition).is_some_and(|it| it.advances(now))
     }
 

@@ -114,7 +114,7 @@ impl CommittedLog {
 
     /// Below this offset, replicas may differ from the committed log: the records were deleted, or no leader could
     /// detect the difference.
-    pub fn need_agree_from(&self) -> Offset {
+    pub(crate) fn need_agree_from(&self) -> Offset {
         self.start.max(self.copied)
     }
 
@@ -252,7 +252,7 @@ impl Replica {
     ///
     /// Batches below `CommittedLog::need_agree_from` may differ: no client can read deleted records, and a leader that
     /// has lost their epochs cannot detect the difference.
-    pub fn departs(&self, committed_log: &CommittedLog) -> Option<&LoggedBatch> {
+    pub(crate) fn departs(&self, committed_log: &CommittedLog) -> Option<&LoggedBatch> {
         let first = self.tail.iter().find(|entry| entry.end > committed_log.need_agree_from());
         first.filter(|first| !self.opaque && first.base < committed_log.end)
     }
@@ -265,7 +265,7 @@ impl Replica {
 
     /// Whether it may be elected although damage has shortened its log. After an orderly shutdown it is still in sync, and
     /// nothing tells the controller of the damage. That holds also if the machine has lost its power since.
-    pub fn may_lead_damaged(&self) -> bool {
+    pub(crate) fn may_lead_damaged(&self) -> bool {
         self.cut_by_damage
     }
 

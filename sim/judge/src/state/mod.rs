@@ -222,12 +222,12 @@ impl Cluster {
     }
 
     /// Whether a broker serves, and its replica of a partition is not in a directory that has failed.
-    pub fn serves_replica(&self, node: NodeId, partition: TopicPartition) -> bool {
+    pub(crate) fn serves_replica(&self, node: NodeId, partition: TopicPartition) -> bool {
         self.serves(node) && !self.directories.is_offline(node, partition)
     }
 
     /// What is left to do about the directories of the brokers that serve.
-    pub fn directory_troubles(&self) -> impl Iterator<Item = (NodeId, DirectoryTrouble)> {
+    pub(crate) fn directory_troubles(&self) -> impl Iterator<Item = (NodeId, DirectoryTrouble)> {
         let state = |id| self.partition(id).filter(|it| !it.deleted)?.truth.as_ref();
         let serving = self.brokers().filter(|(_, broker)| broker.serves());
         serving.flat_map(move |(node, _)| {
@@ -302,12 +302,12 @@ impl Cluster {
     }
 
     /// The first topic that had the name of this one. Topics that replace each other have this id in common.
-    pub fn first_namesake(&self, topic: TopicId) -> TopicId {
+    pub(crate) fn first_namesake(&self, topic: TopicId) -> TopicId {
         self.names.namesakes(topic).first().copied().unwrap_or(topic)
     }
 
     /// Whether a topic was deleted and no other topic has its name. Producers can then only wait.
-    pub fn is_name_deleted(&self, topic: TopicId) -> bool {
+    pub(crate) fn is_name_deleted(&self, topic: TopicId) -> bool {
         let namesakes = self.names.namesakes(topic);
         !namesakes.is_empty() && namesakes.iter().all(|topic| self.names.is_deleted(*topic))
     }

@@ -78,7 +78,7 @@ pub struct Broker {
 
 impl Broker {
     /// The broker epoch of its registration, if that is the one of this process.
-    pub fn epoch_of(&self, process: Incarnation) -> Option<BrokerEpoch> {
+    pub(crate) fn epoch_of(&self, process: Incarnation) -> Option<BrokerEpoch> {
         self.registered.filter(|epoch| self.lives.last() == Some(&(*epoch, process)))
     }
 

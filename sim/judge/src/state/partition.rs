@@ -254,7 +254,7 @@ impl Partition {
     }
 
     /// The replica on `node`, created if it is new.
-    pub fn replica_mut(&mut self, node: NodeId) -> &mut Replica {
+    pub(crate) fn replica_mut(&mut self, node: NodeId) -> &mut Replica {
         let at = match self.replicas.iter().position(|replica| replica.node == node) {
             Some(at) => at,
             None => {
@@ -272,7 +272,7 @@ impl Partition {
     }
 
     /// The newest leader epoch in the metadata.
-    pub fn newest_epoch(&self) -> Option<LeaderEpoch> {
+    pub(crate) fn newest_epoch(&self) -> Option<LeaderEpoch> {
         self.truth.as_ref().map(|state| state.leader_epoch)
     }
 
@@ -300,18 +300,18 @@ impl Partition {
 
     /// Whether the reports of a leader in `epoch` count: no committed records were given up after that epoch, and the
     /// leader did not begin too late.
-    pub fn lawful(&self, epoch: LeaderEpoch) -> bool {
+    pub(crate) fn lawful(&self, epoch: LeaderEpoch) -> bool {
         self.regime.is_none_or(|regime| epoch >= regime)
             && !self.late_leaders.iter().any(|late| late.by.epoch == epoch)
     }
 
     /// What the leaders lacked that were elected uncleanly, and began after another election.
-    pub fn late_leaders(&self) -> &[CommittedLoss] {
+    pub(crate) fn late_leaders(&self) -> &[CommittedLoss] {
         &self.late_leaders
     }
 
     /// From which offset on the leader of `epoch` gave up committed records, if an election chose it uncleanly.
-    pub fn given_up_by(&self, epoch: LeaderEpoch) -> Option<Offset> {
+    pub(crate) fn given_up_by(&self, epoch: LeaderEpoch) -> Option<Offset> {
         self.regime_losses.iter().rev().find(|loss| loss.by.epoch == epoch).map(|loss| loss.from)
     }
 
@@ -333,7 +333,7 @@ impl Partition {
     }
 
     /// How many replicas a write needs. Of several values that the topic may have, a larger one counts only after a refusal.
-    pub fn needed_insync(&self) -> usize {
+    pub(crate) fn needed_insync(&self) -> usize {
         self.shown_insync.max(self.min_insync()).min(self.most_insync())
     }
 

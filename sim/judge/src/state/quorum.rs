@@ -85,7 +85,7 @@ impl Quorum {
     }
 
     /// The voters in the log of a controller.
-    pub fn members_for(&self, controller: NodeId) -> NodeSet {
+    pub(crate) fn members_for(&self, controller: NodeId) -> NodeSet {
         self.nodes_of(self.voter(controller).and_then(|it| it.known.as_deref()))
     }
 
@@ -108,7 +108,7 @@ impl Quorum {
     }
 
     /// Whether enough voters run to elect a leader.
-    pub fn can_elect(&self) -> bool {
+    pub(crate) fn can_elect(&self) -> bool {
         self.has_majority(self.committers.as_deref(), |it| it.process.is_running())
     }
 
@@ -124,7 +124,7 @@ impl Quorum {
 
     /// Whether a majority of the voters in its log supports a leader: the leader itself, and followers in its epoch that run
     /// and are not paused.
-    pub fn is_followed(&self, leader: &Voter) -> bool {
+    pub(crate) fn is_followed(&self, leader: &Voter) -> bool {
         self.has_majority(leader.known.as_deref(), |voter| {
             let follows = (voter.role, voter.epoch, voter.leader)
                 == (QuorumRole::Follower, leader.epoch, Some(leader.node));

@@ -126,7 +126,7 @@ impl Shares {
     }
 
     /// Whether a group has read the topic of a partition before that existed, and has never read the partition.
-    pub fn was_added(&self, group: &GroupId, partition: &Partition) -> bool {
+    pub(crate) fn was_added(&self, group: &GroupId, partition: &Partition) -> bool {
         let first_use = |it: &SharedLog| it.used.map(|(first, _)| first);
         let of_topic =
             self.0.get(group).into_iter().flatten().filter(|(id, _)| id.topic == partition.id.topic);
@@ -228,17 +228,17 @@ impl Shares {
 
 impl SharedLog {
     /// Whether a leader has ever loaded its state.
-    pub fn was_used(&self) -> bool {
+    pub(crate) fn was_used(&self) -> bool {
         self.used.is_some()
     }
 
     /// Whether its state was initialised after a leader has last loaded it.
-    pub fn was_reset_since_use(&self) -> bool {
+    pub(crate) fn was_reset_since_use(&self) -> bool {
         self.used.is_none_or(|(_, last)| last <= self.reset_at)
     }
 
     /// Whether a state in use was replaced by an empty one, and not by an operator as far as is known.
-    pub fn was_replaced(&self) -> bool {
+    pub(crate) fn was_replaced(&self) -> bool {
         self.is_initialized_again || self.replaced.is_some()
     }
 

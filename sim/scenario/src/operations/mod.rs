@@ -6,24 +6,24 @@
 //! - `fields`: fields that several actions share.
 
 pub mod create_topic;
-pub mod delete_topic;
-pub mod create_partitions;
-pub mod delete_records;
-pub mod elect_leaders;
+pub(crate) mod delete_topic;
+pub(crate) mod create_partitions;
+pub(crate) mod delete_records;
+pub(crate) mod elect_leaders;
 pub mod reassign;
 pub mod move_all;
 pub mod move_log;
 pub mod change_voter;
 pub mod unregister_broker;
-pub mod describe_topic;
-pub mod alter_topic;
+pub(crate) mod describe_topic;
+pub(crate) mod alter_topic;
 pub mod alter_settings;
-pub mod delete_group;
-pub mod delete_offsets;
-pub mod upgrade_feature;
-pub mod downgrade_feature;
-pub mod alter_quota;
-pub mod change_acl;
+pub(crate) mod delete_group;
+pub(crate) mod delete_offsets;
+pub(crate) mod upgrade_feature;
+pub(crate) mod downgrade_feature;
+pub(crate) mod alter_quota;
+pub(crate) mod change_acl;
 pub mod set_password;
 pub mod fields;
 

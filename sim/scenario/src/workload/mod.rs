@@ -10,10 +10,10 @@ pub mod consumer;
 pub mod admin;
 pub mod processor;
 pub mod program;
-pub mod share_consumer;
+pub(crate) mod share_consumer;
 pub mod http_client;
 pub mod http_stub;
-pub mod schema_registry;
+pub(crate) mod schema_registry;
 pub mod mistakes;
 
 use std::ops::{Deref, DerefMut, Range};

@@ -25,7 +25,7 @@ mod producer;
 mod repairs;
 pub mod nemesis;
 pub mod plan;
-pub mod presence;
+pub(crate) mod presence;
 pub mod select;
 mod setup;
 mod stack;
@@ -557,13 +557,13 @@ impl Director {
     }
 
     /// The clients that start with the audit.
-    pub fn audit_clients(&self) -> [NodeId; 2] {
+    pub(crate) fn audit_clients(&self) -> [NodeId; 2] {
         [self.built_in.auditor, self.built_in.prober]
     }
 
     /// Whether a client's process is not started with the settle phase: those of the audit start later, and those that
     /// the scenario has ended stay away.
-    pub fn stays_down(&self, node: NodeId, now: Instant) -> bool {
+    pub(crate) fn stays_down(&self, node: NodeId, now: Instant) -> bool {
         self.audit_clients().contains(&node)
             || node == VERIFY
             || self.workload.has_finished(node, self.time_of_workload(now))
@@ -571,7 +571,7 @@ impl Director {
 
     /// Whether all topics of the scenario exist, as far as the client that creates them has seen. Until then, no other
     /// client can create topics by asking for them: they would get default settings.
-    pub fn has_set_up_topics(&self) -> bool {
+    pub(crate) fn has_set_up_topics(&self) -> bool {
         self.startup.is_none() && self.workload.has_set_up_topics()
     }
 
@@ -657,7 +657,7 @@ impl Director {
     }
 
     /// Whether the run ends at the first violation.
-    pub fn stops_at_first(&self) -> bool {
+    pub(crate) fn stops_at_first(&self) -> bool {
         self.stop_at_first
     }
 

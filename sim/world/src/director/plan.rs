@@ -193,7 +193,7 @@ impl Plan {
     }
 
     /// Descriptions of all faults that have happened.
-    pub fn into_records(self) -> Vec<FaultRecord> {
+    pub(crate) fn into_records(self) -> Vec<FaultRecord> {
         self.records
     }
 
@@ -375,7 +375,7 @@ impl Plan {
     }
 
     /// Whether the process of a server is down, and about to start again.
-    pub fn starts_a_server(&self) -> bool {
+    pub(crate) fn starts_a_server(&self) -> bool {
         let starts =
             |due: &Due| matches!(due, Due::Do(Control::Start(node)) if node.role() != NodeRole::Client);
         self.agenda.values().any(starts)
@@ -403,7 +403,7 @@ impl Plan {
     }
 
     /// Like `observe`, for an event that happened to a node from outside.
-    pub fn observe_world(
+    pub(crate) fn observe_world(
         &mut self,
         now: Instant,
         kind: WorldKind,

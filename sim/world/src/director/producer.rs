@@ -137,7 +137,7 @@ impl Producer {
 
     /// The application begins only now, because the cluster was not there before. It catches up only with its peaks, unless
     /// all its time has passed. Returns when it sends its first record.
-    pub fn begin_late(&mut self, now: Instant) -> Instant {
+    pub(crate) fn begin_late(&mut self, now: Instant) -> Instant {
         let next = now + self.phase.min(self.interval_at(now));
         let first = std::mem::replace(&mut self.next, next);
         let is_over = next >= self.until;

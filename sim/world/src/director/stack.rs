@@ -36,7 +36,7 @@ impl Director {
     }
 
     /// The stack is ready. Returns what the world has to do now.
-    pub fn begin_chaos(&mut self, now: Instant, names: &RunNames) -> Vec<Control> {
+    pub(crate) fn begin_chaos(&mut self, now: Instant, names: &RunNames) -> Vec<Control> {
         self.count_from(now);
         let mut out = vec![Control::Say(WorldEvent::PhaseBegan(Phase::Chaos))];
         // The first faults come a moment later, so that they find the clients running.

@@ -214,7 +214,7 @@ impl Workload {
     }
 
     /// Begins or ends a burst or a silence.
-    pub fn set_pace(&mut self, now: Instant, node: NodeId, fault: FaultId, factor: Option<u32>) {
+    pub(crate) fn set_pace(&mut self, now: Instant, node: NodeId, fault: FaultId, factor: Option<u32>) {
         self.paces.retain(|it| (it.0, it.1) != (node, fault));
         self.paces.extend(factor.map(|factor| (node, fault, factor)));
         let pace = self.pace_of(node);
@@ -387,12 +387,12 @@ impl Workload {
     }
 
     /// Whether the setup client has seen all topics of the scenario. It looks a while after its requests.
-    pub fn has_set_up_topics(&self) -> bool {
+    pub(crate) fn has_set_up_topics(&self) -> bool {
         self.setup_done.is_some()
     }
 
     /// Whether all topics of the scenario have been created.
-    pub fn has_its_topics(&self, names: &RunNames) -> bool {
+    pub(crate) fn has_its_topics(&self, names: &RunNames) -> bool {
         self.actors.iter().all(|actor| match &actor.behaviour {
             Behaviour::Setup(setup) => setup.has_its_topics(names),
             _ => true,
@@ -431,14 +431,14 @@ impl Workload {
 
     /// Lets every producer send one more record, unless the scenario has ended it. Clients that lived through the faults
     /// must still work.
-    pub fn probe_producers(&mut self, now: Instant) {
+    pub(crate) fn probe_producers(&mut self, now: Instant) {
         self.worked.clear();
         self.probe(now, |_| true);
     }
 
     /// The same for producers that have had no result since. A record may have timed out with the faults, or a
     /// transaction may have to be aborted for something that happened before.
-    pub fn probe_again(&mut self, now: Instant) {
+    pub(crate) fn probe_again(&mut self, now: Instant) {
         let worked = std::mem::take(&mut self.worked);
         self.probe(now, |node| !worked.contains(&node));
         self.worked = worked;

@@ -82,7 +82,7 @@ impl Disks {
 
     /// Takes a sample for `usage`.
     #[inline]
-    pub fn note_usage(&mut self, now: Instant) {
+    pub(crate) fn note_usage(&mut self, now: Instant) {
         if let Some(usage) = &mut self.usage {
             usage.capacity = self.first.config.capacity;
             usage.note(

@@ -396,7 +396,7 @@ impl Network {
 
     /// A process has ended, and its machine runs on. The kernel sends what the process has written, closes its
     /// connections and refuses new ones.
-    pub fn process_stopped(&mut self, now: Instant, node: NodeId) {
+    pub(crate) fn process_stopped(&mut self, now: Instant, node: NodeId) {
         let me = self.place(node);
         if !self.machines[me].power.has_process() {
             return;

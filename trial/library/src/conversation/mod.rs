@@ -105,7 +105,7 @@ pub struct Row {
 
 impl Row {
     /// `424 times until 60.113 s (#9310)`, if it repeats.
-    pub fn repetition(&self) -> Option<String> {
+    pub(crate) fn repetition(&self) -> Option<String> {
         let turn = self.in_turn_with.map_or(String::new(), |it| format!(", in turn with #{it}"));
         (self.times > 1).then(|| format!("{} times until {}{turn}", grouped(self.times), self.last))
     }

@@ -174,7 +174,7 @@ impl Repeats {
     }
 
     /// Whether a call has another member, generation or producer id than the last one, or goes back in a partition.
-    pub fn is_left_by(&self, call: &Call<'_>) -> bool {
+    pub(crate) fn is_left_by(&self, call: &Call<'_>) -> bool {
         let is_same_epoch = self.request.fields[1].producer_epoch == call.request.fields.producer_epoch;
         let goes_back = |(partition, it): &(NamedPartition, PartitionFields)| {
             self.request.partitions.get(partition).is_some_and(|[_, last]| {
@@ -189,7 +189,7 @@ impl Repeats {
     }
 
     /// Settings such as timeouts are left to the single events.
-    pub fn request_text(&self) -> String {
+    pub(crate) fn request_text(&self) -> String {
         let Side { fields: both, records, .. } = &self.request;
         let mut text = format!("{:?} to {}", self.api, few(&self.brokers));
         text += &fields!(both => group generation producer_id producer_epoch commit topics);
@@ -213,7 +213,7 @@ impl Repeats {
         })
     }
 
-    pub fn outcome_text(&self, times: u64) -> String {
+    pub(crate) fn outcome_text(&self, times: u64) -> String {
         let text = match &self.response {
             Ok(side) => self.response_text(side),
             Err(NoResponse::NotWanted) => "no response (acks=0)".into(),

@@ -18,7 +18,7 @@ pub fn property(text: &str) -> String {
 
 /// Output that is no command. GitHub takes a line that begins with `::` for one, also after spaces, and `##[` anywhere.
 /// The escapes in their place mean the same in JSON.
-pub fn no_command(text: &str) -> Cow<'_, str> {
+pub(crate) fn no_command(text: &str) -> Cow<'_, str> {
     let is_command = |line: &str| line.trim_start().starts_with("::") || line.contains("##[");
     if !text.lines().any(is_command) {
         return text.into();

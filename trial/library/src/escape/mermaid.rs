@@ -40,7 +40,7 @@ impl SequenceDiagram {
     }
 
     /// An arrow between two nodes, given by their places in the list of names.
-    pub fn arrow(&mut self, from: usize, to: usize, what: &str) {
+    pub(crate) fn arrow(&mut self, from: usize, to: usize, what: &str) {
         self.add(&[from, to], Line::Whole(format!("{}->>{}: {}", id(from), id(to), text(what))));
     }
 
@@ -50,7 +50,7 @@ impl SequenceDiagram {
     }
 
     /// A note over all nodes that are drawn.
-    pub fn note_over_all(&mut self, what: &str) {
+    pub(crate) fn note_over_all(&mut self, what: &str) {
         self.add(&[], Line::OverAll(text(what)));
     }
 

@@ -39,7 +39,7 @@ pub struct Stroke {
 
 impl Stroke {
     /// A thin solid line.
-    pub const fn thin(colour: Colour) -> Stroke {
+    pub(crate) const fn thin(colour: Colour) -> Stroke {
         Stroke { colour, width: 1.0, dashes: &[] }
     }
 

@@ -32,7 +32,7 @@ pub fn notable<'a>(all: &'a [ActedSetting], reported: Option<&str>) -> Vec<&'a A
 }
 
 /// `retention.ms=30000 of topic orders deleted segments`.
-pub fn clause(it: &ActedSetting) -> String {
+pub(crate) fn clause(it: &ActedSetting) -> String {
     let is_unlimited = it.is_default && it.value.parse() == Ok(i64::MAX);
     let value = if it.value.is_empty() || is_unlimited { String::new() } else { format!("={}", it.value) };
     let default = if it.is_default { " (default)" } else { "" };

@@ -103,7 +103,7 @@ impl NextSteps {
     }
 
     /// For a reader in the run directory.
-    pub fn in_run_directory() -> NextSteps {
+    pub(crate) fn in_run_directory() -> NextSteps {
         NextSteps {
             steps: vec![("replay", "trial replay  .".into()), ("why", "trial explain .".into())],
             remedy: Some("trial remedy .".into()),
@@ -163,7 +163,7 @@ impl NextSteps {
 
     /// The same steps, and the search for a setting that would have helped.
     #[must_use]
-    pub fn with_remedy(&self) -> NextSteps {
+    pub(crate) fn with_remedy(&self) -> NextSteps {
         let mut next = self.clone();
         if let Some(remedy) = self.remedy.clone() {
             next.add("remedy", remedy);
@@ -204,7 +204,7 @@ impl NextSteps {
     }
 
     /// True if the last command can be left out where a report has no room for it: the other commands are enough.
-    pub fn can_be_shorter(&self) -> bool {
+    pub(crate) fn can_be_shorter(&self) -> bool {
         matches!(&self.steps[..], [_, .., ("again", _)])
     }
 

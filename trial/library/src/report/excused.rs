@@ -112,7 +112,7 @@ impl Summary {
     }
 
     /// A sentence for each reason for which rules are not judged, unless another line of the report tells it.
-    pub fn not_judged_lines(&self) -> Vec<String> {
+    pub(crate) fn not_judged_lines(&self) -> Vec<String> {
         let is_told = |why: &str| self.because.iter().chain(&self.of_programs).any(|line| line.contains(why));
         let mut all: Vec<(NotJudged, Vec<&str>)> = Vec::new();
         for (rule, outcome) in self.rules() {
@@ -163,7 +163,7 @@ impl Summary {
     }
 
     /// What follows the number of checks that held: `, 2 excused, 1 not judged`.
-    pub fn leniencies(&self) -> String {
+    pub(crate) fn leniencies(&self) -> String {
         let rules = self.rules();
         let excused = rules.iter().filter(|(_, outcome)| *outcome == RuleOutcome::Excused).count();
         let not_judged =
@@ -177,7 +177,7 @@ impl Summary {
 
     /// A line for each excuse, and each time from which it lasts, with its checks:
     /// `violation expected in Kafka (unclean_elections): no_duplicates (seen on Kafka 4.3.1)`.
-    pub fn excuse_lines(&self) -> Vec<String> {
+    pub(crate) fn excuse_lines(&self) -> Vec<String> {
         let mut all: Vec<(&ExcusedCheck, Vec<&str>)> = Vec::new();
         for it in &self.excused {
             match all.iter_mut().find(|(first, _)| first.opening() == it.opening()) {

@@ -288,7 +288,8 @@ pub struct Circumstances {
 }
 
 /// The reason for an inconclusive run whose producers got no acknowledgement, although their topics exist.
-pub const NOTHING_ACKNOWLEDGED: &str = "no record was acknowledged, so the checks had nothing to examine";
+pub(crate) const NOTHING_ACKNOWLEDGED: &str =
+    "no record was acknowledged, so the checks had nothing to examine";
 
 fn only_follows_loss(run: &Run, check: &str) -> bool {
     let mut told = run.violations.iter().chain(run.excused.iter().map(|it| &it.first));

@@ -82,7 +82,7 @@ pub fn table_row<const N: usize>(columns: &[Column; N], cells: [&str; N]) -> Str
 }
 
 /// A curve as one line of block characters. With more values than `columns`, neighbours are averaged.
-pub fn sparkline(values: &[u64], columns: usize) -> String {
+pub(crate) fn sparkline(values: &[u64], columns: usize) -> String {
     const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let together = values.len().div_ceil(columns.max(1)).max(1);
     let means: Vec<u64> =

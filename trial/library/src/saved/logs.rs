@@ -23,7 +23,7 @@ use crate::report::words::seconds;
 pub const LOGS: &str = "logs";
 
 /// The path of a program's log, from its run directory or bucket.
-pub fn log_file(program: &str) -> String {
+pub(crate) fn log_file(program: &str) -> String {
     format!("{LOGS}/{}.log", program.replace('/', "-"))
 }
 

@@ -14,7 +14,7 @@ pub const SHOWN: usize = 20;
 const LETTERS: usize = 300;
 
 /// The label of a problem that is not in the file, but in an option.
-pub const OF_OPTION: &str = "--set";
+pub(crate) const OF_OPTION: &str = "--set";
 
 /// A mistake in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ impl Problem {
 
     /// Also marks other bytes that contradict the first ones.
     #[must_use]
-    pub fn with_context(mut self, at: Range<usize>, label: impl Into<String>) -> Problem {
+    pub(crate) fn with_context(mut self, at: Range<usize>, label: impl Into<String>) -> Problem {
         // A second mark on the same bytes adds nothing.
         if at != self.at {
             self.context = Some(Box::new((at, label.into())));
@@ -58,7 +58,7 @@ impl Problem {
 
     /// Adds advice.
     #[must_use]
-    pub fn with_help(mut self, help: impl Into<Option<String>>) -> Problem {
+    pub(crate) fn with_help(mut self, help: impl Into<Option<String>>) -> Problem {
         self.help = help.into();
         self
     }

@@ -64,7 +64,7 @@ impl fmt::Display for FaultChange {
 
 impl FaultChange {
     /// The change that keeps only these of `all` faults.
-    pub fn keeping(kept: &[String], all: &[String]) -> FaultChange {
+    pub(crate) fn keeping(kept: &[String], all: &[String]) -> FaultChange {
         match kept.is_empty() && all.iter().any(|it| it == NONE) {
             true => FaultChange::Without(all.to_vec()),
             false => FaultChange::Only(kept.to_vec()),

@@ -23,7 +23,7 @@ pub fn text_of(path: &Path) -> Result<String, String> {
 }
 
 /// Like [`text_of`], but refuses a file of more than `mebibytes`.
-pub fn text_up_to(mebibytes: u64, path: &Path) -> Result<String, String> {
+pub(crate) fn text_up_to(mebibytes: u64, path: &Path) -> Result<String, String> {
     // A file name may contain line breaks. They must not reach the error message.
     let shown = printable(&path.to_string_lossy()).into_owned();
     let bytes =

@@ -80,7 +80,7 @@ impl Moment {
     }
 
     /// The same moment, which matters half as much.
-    pub fn halved(self) -> Moment {
+    pub(crate) fn halved(self) -> Moment {
         Moment { weight: self.weight / 2, ..self }
     }
 

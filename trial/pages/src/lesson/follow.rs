@@ -87,7 +87,7 @@ impl Follower {
     }
 
     /// The event of the step of the variant that goes wrong.
-    pub fn seen_wrong(&self) -> Option<Seen> {
+    pub(crate) fn seen_wrong(&self) -> Option<Seen> {
         self.progress().wrong.seen.first().cloned()
     }
 

@@ -40,7 +40,13 @@ impl Rows {
 
     /// Adds a row about one record, whose last numbers are its own and a count. It joins the row before if that is about
     /// the records right before it.
-    pub fn add_record<const N: usize>(&mut self, at: Instant, kind: char, before: [i64; N], record: i64) {
+    pub(crate) fn add_record<const N: usize>(
+        &mut self,
+        at: Instant,
+        kind: char,
+        before: [i64; N],
+        record: i64,
+    ) {
         if let Some(last) = self.0.last_mut().filter(|it| (it.at, it.kind) == (at, kind))
             && let [others @ .., first, count] = &mut last.numbers[..]
             && *others == before

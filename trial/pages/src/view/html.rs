@@ -148,7 +148,7 @@ fn programs(programs: &[&str], key: &str) -> String {
 
 /// A program without the lines that are only comments, its types and its indentation. They are a third of the programs, and
 /// of no use to a browser. No text in a program may go over two lines, or contain `/**`.
-pub fn without_comments(program: &str) -> String {
+pub(crate) fn without_comments(program: &str) -> String {
     let mut is_inside = false;
     let is_code = |line: &&str| {
         let line = line.trim();

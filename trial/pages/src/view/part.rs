@@ -74,7 +74,7 @@ impl EarlierPart {
     }
 
     /// The state at the first recorded moment. Can be taken once.
-    pub fn take_states(&self) -> Option<States> {
+    pub(crate) fn take_states(&self) -> Option<States> {
         locked(&self.followed).states.take()
     }
 

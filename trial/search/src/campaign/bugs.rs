@@ -25,7 +25,7 @@ use crate::{
 const MOST_NEW: usize = 10;
 
 /// Adds the bugs that runs show only after another failure. Each has a repro of its own, which reports it first.
-pub fn uncover(
+pub(crate) fn uncover(
     found: &mut BTreeMap<String, FoundFailure>,
     seen: &mut CampaignTotals,
     executor: &RunExecutor<'_>,

@@ -91,7 +91,7 @@ impl RunExecutor<'_> {
     }
 
     /// The same in a given worker, which may have a trunk.
-    pub fn tries_in(
+    pub(crate) fn tries_in(
         &self,
         mut slot: impl BorrowMut<WorkerSlot>,
     ) -> impl FnMut(&Proposal) -> Result<Option<FinishedRun>, String> {

@@ -69,7 +69,7 @@ impl Plan {
     }
 
     /// A proposed scenario with what the command line requires.
-    pub fn with_requirements(&self, scenario: &Arc<Scenario>) -> Arc<Scenario> {
+    pub(crate) fn with_requirements(&self, scenario: &Arc<Scenario>) -> Arc<Scenario> {
         let mut scenario = Arc::clone(scenario);
         self.required.iter().for_each(|it| Arc::make_mut(&mut scenario).require_once(it.clone()));
         scenario
@@ -100,7 +100,7 @@ impl Plan {
     }
 
     /// The failures of the repository, and those that were known at the place of `--new-since`.
-    pub fn all_kept(&self) -> FailureList {
+    pub(crate) fn all_kept(&self) -> FailureList {
         FailureList(self.kept.0.iter().chain(self.known.iter().flat_map(|it| &it.0)).cloned().collect())
     }
 

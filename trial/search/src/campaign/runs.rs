@@ -141,7 +141,7 @@ pub fn run(
 
 /// Saves the summary as it is now, so that a campaign that is killed leaves one. It says that the campaign was interrupted.
 /// An error is ignored: the campaign itself goes on, and reports the same error at its end.
-pub fn save_draft(
+pub(crate) fn save_draft(
     plan: &Plan,
     executor: &RunExecutor<'_>,
     findings: &CampaignDir,

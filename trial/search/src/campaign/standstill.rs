@@ -16,7 +16,7 @@ use cpu_time::ProcessTime;
 use crate::search::fuzz::ADVANCES;
 
 /// The exit code of a worker that has ended itself so.
-pub const EXIT_CODE: i32 = 75;
+pub(crate) const EXIT_CODE: i32 = 75;
 /// The processor time for a tenth of a simulated second. Drawn clusters need some milliseconds.
 const MOST: Duration = Duration::from_secs(3);
 

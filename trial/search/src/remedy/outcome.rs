@@ -90,12 +90,12 @@ impl Outcome {
     }
 
     /// Whether the run leaves open if this requirement holds in the model.
-    pub fn leaves_open(&self, name: &str) -> bool {
+    pub(crate) fn leaves_open(&self, name: &str) -> bool {
         self.unjudged.iter().any(|(rule, why)| *rule == name && why.reason != Reason::KnownDifference)
     }
 
     /// The requirements that hold in the model, and that a known difference could break on Kafka.
-    pub fn in_doubt(&self) -> impl Iterator<Item = &'static str> {
+    pub(crate) fn in_doubt(&self) -> impl Iterator<Item = &'static str> {
         self.unjudged.iter().filter(|(_, why)| why.reason == Reason::KnownDifference).map(|(rule, _)| *rule)
     }
 

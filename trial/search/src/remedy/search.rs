@@ -96,7 +96,7 @@ impl Tried {
     }
 
     /// Whether records are less safe with the settings.
-    pub fn weakens_durability(&self) -> bool {
+    pub(crate) fn weakens_durability(&self) -> bool {
         self.remedies.iter().any(|it| it.weakens_durability)
     }
 

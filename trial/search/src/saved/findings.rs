@@ -27,7 +27,7 @@ use crate::{
 
 /// How many of its first runs a bucket keeps whole. One bucket may have several causes, and a learning strategy cannot
 /// draw a run again from its seed.
-pub const KEPT_RUNS: u64 = 20;
+pub(crate) const KEPT_RUNS: u64 = 20;
 
 /// The name of a kept run in its bucket.
 pub fn run_file(index: u64) -> String {

@@ -43,7 +43,7 @@ impl Lab {
 
     /// Lets the runs with a timeline also record which settings acted.
     #[must_use]
-    pub fn with_acted_settings(self) -> Lab {
+    pub(crate) fn with_acted_settings(self) -> Lab {
         Lab { acted: true, ..self }
     }
 

@@ -4,7 +4,7 @@ mod seeded;
 pub mod fuzz;
 pub mod explore;
 pub mod shrink;
-pub mod one_bug;
+pub(crate) mod one_bug;
 pub mod hidden;
 pub mod lab;
 

@@ -62,7 +62,7 @@ impl KindsSeen {
     }
 
     /// Adds what the `runs` runs of a shard say.
-    pub fn add_shard(&mut self, shard: &KindsSeen, runs: u64) {
+    pub(crate) fn add_shard(&mut self, shard: &KindsSeen, runs: u64) {
         let add = |sum: &mut u64, more: u64| *sum = sum.saturating_add(more);
         add(&mut self.runs, runs);
         for (kind, there) in &shard.kinds {
@@ -77,7 +77,7 @@ impl KindsSeen {
 
     /// The most frequent kind that probably comes from the same bug as this rarer one: a check reports both in the same way,
     /// or most runs of this one show the other's check, too.
-    pub fn probably_with(&self, kind: &str) -> Option<&str> {
+    pub(crate) fn probably_with(&self, kind: &str) -> Option<&str> {
         let seen = self.kinds.get(kind)?;
         let comes_with = |other: &KindSeen, noticed: &str| {
             let with = seen.with.get(trial_library::bucket::check_of(noticed)).copied().unwrap_or(0);

@@ -58,7 +58,7 @@ enum ReadingState {
 
 impl Reading {
     /// One for each ending of an entry.
-    pub fn of_endings(entry: &Arrives, inputs: &[SentInput]) -> Vec<Reading> {
+    pub(crate) fn of_endings(entry: &Arrives, inputs: &[SentInput]) -> Vec<Reading> {
         entry.endings().into_iter().enumerate().map(|(nth, it)| Reading::of(it, nth > 0, inputs)).collect()
     }
 

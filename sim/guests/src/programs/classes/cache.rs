@@ -43,7 +43,11 @@ impl<'a> Cache<'a> {
     }
 
     /// The file has the stamp of the inputs, the classes and each input, with zeros between them.
-    pub fn training(&self, key: &str, run: impl FnOnce() -> io::Result<Training>) -> io::Result<Training> {
+    pub(crate) fn training(
+        &self,
+        key: &str,
+        run: impl FnOnce() -> io::Result<Training>,
+    ) -> io::Result<Training> {
         let (path, _lock) = self.lock(key, &[], "list")?;
         let bytes = fs::read(&path).unwrap_or_default();
         if let [stamp, classes, inputs @ ..] = &Vec::from_iter(bytes.split(|it| *it == 0))[..] {

@@ -79,7 +79,7 @@ impl<'a> Content<'a> {
         self.partition(&PartitionRef::named(partition.topic.clone(), partition.partition))
     }
 
-    pub fn all_named<'p>(&mut self, partitions: impl IntoIterator<Item = &'p NamedPartition>) {
+    pub(crate) fn all_named<'p>(&mut self, partitions: impl IntoIterator<Item = &'p NamedPartition>) {
         for partition in partitions {
             self.named(partition);
         }

@@ -35,12 +35,12 @@ impl Header {
     }
 
     /// Kafka's name of an API that the model lacks, and for which `api` stands.
-    pub fn name_besides(self, api: ApiKey) -> Option<&'static str> {
+    pub(crate) fn name_besides(self, api: ApiKey) -> Option<&'static str> {
         (self.key != api.code()).then(|| Api::of_key(self.key).map_or("an unknown API", Api::name))
     }
 
     /// Whether a request or its response may have a password, a key or a token.
-    pub fn may_have_secret(self, request: &[u8]) -> bool {
+    pub(crate) fn may_have_secret(self, request: &[u8]) -> bool {
         let has = |word: &str| request.windows(word.len()).any(|it| it == word.as_bytes());
         match self.api() {
             // A message of SASL may come without a header.
@@ -54,7 +54,7 @@ impl Header {
         }
     }
 
-    pub fn is_answered_by(self, response: &[u8]) -> bool {
+    pub(crate) fn is_answered_by(self, response: &[u8]) -> bool {
         response.starts_with(&self.correlation)
     }
 

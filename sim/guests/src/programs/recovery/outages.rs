@@ -66,7 +66,7 @@ impl Outages {
         if active.is_empty() { begun().max_by_key(|it| it.until).into_iter().collect() } else { active }
     }
 
-    pub fn last_end(&self) -> Option<Instant> {
+    pub(crate) fn last_end(&self) -> Option<Instant> {
         self.0.iter().map(|it| it.until).max()
     }
 
@@ -82,7 +82,7 @@ impl Outages {
 
     /// For each request: is it part of an unusually long series without an accepted one, which a fault has started? A rejection
     /// in it is no service.
-    pub fn in_outages(&self, sent: &[SentRequest]) -> Vec<bool> {
+    pub(crate) fn in_outages(&self, sent: &[SentRequest]) -> Vec<bool> {
         let unusual = self.usual(sent).unaccepted.unusual_series();
         let is_accepted = |it: &SentRequest| it.result() == ServiceResult::Accepted;
         let mut marks: Vec<bool> = Vec::new();
@@ -109,7 +109,7 @@ impl Outages {
     }
 
     /// The same if a share of failures or rejections counts that chance may still explain.
-    pub fn slowest_suspected(&self, sent: &[SentRequest]) -> Option<RecoveryTime> {
+    pub(crate) fn slowest_suspected(&self, sent: &[SentRequest]) -> Option<RecoveryTime> {
         let usual = self.usual(sent);
         let is_unserved = |it: &SentRequest| {
             it.result() != ServiceResult::Accepted

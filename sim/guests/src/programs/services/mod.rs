@@ -132,13 +132,13 @@ impl Services {
     }
 
     /// The requests that took effect at a server.
-    pub fn served_by(&self, name: &str) -> Option<(NodeId, &[ServedRequest])> {
+    pub(crate) fn served_by(&self, name: &str) -> Option<(NodeId, &[ServedRequest])> {
         let it = self.all.iter().find(|it| it.name == name)?;
         Some((it.node, it.handler()?.served()))
     }
 
     /// When a stub was first slow or failed.
-    pub fn first_stub_fault(&self) -> Option<Instant> {
+    pub(crate) fn first_stub_fault(&self) -> Option<Instant> {
         self.all.iter().filter_map(|it| it.handler()?.first_fault()).min()
     }
 
@@ -156,7 +156,7 @@ impl Services {
     }
 
     /// Returns when the next request is due, if the node is an `http_client`.
-    pub fn begin_burst(&mut self, now: Instant, node: NodeId, factor: u32) -> Option<Instant> {
+    pub(crate) fn begin_burst(&mut self, now: Instant, node: NodeId, factor: u32) -> Option<Instant> {
         let ServiceRole::Client(load) = &mut self.of(node)?.role else { return None };
         load.begin_burst(now, factor)
     }

@@ -148,13 +148,13 @@ impl GroupProgress {
     }
 
     /// Whether the client's position was moved and it has had no commit acknowledged since.
-    pub fn was_moved(&self, node: NodeId) -> bool {
+    pub(crate) fn was_moved(&self, node: NodeId) -> bool {
         self.moved.iter().any(|moved| moved.node == node)
     }
 
     /// Whether the client has given up all its unanswered commits of `offset`. A commit of `offset` that arrives now is
     /// one of those.
-    pub fn is_adrift(&self, node: NodeId, offset: Offset) -> bool {
+    pub(crate) fn is_adrift(&self, node: NodeId, offset: Offset) -> bool {
         self.sent.iter().any(|it| (it.node, it.offset) == (node, offset) && it.waits == 0 && it.adrift > 0)
     }
 

@@ -203,7 +203,7 @@ impl RecordFollower {
         self.note(Stage::Started, "starts".into());
     }
 
-    pub fn life_of(&self, node: NodeId) -> u32 {
+    pub(crate) fn life_of(&self, node: NodeId) -> u32 {
         self.lives.get(&node).copied().unwrap_or(1)
     }
 

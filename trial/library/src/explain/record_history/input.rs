@@ -55,7 +55,7 @@ impl RecordHistory {
 
 impl RecordSummary {
     /// The id, if it is about an input.
-    pub fn input_id(&self) -> Option<&str> {
+    pub(crate) fn input_id(&self) -> Option<&str> {
         self.name.strip_prefix("id ")
     }
 }

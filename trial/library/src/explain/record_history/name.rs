@@ -43,7 +43,7 @@ impl RecordName {
     }
 
     /// The record that a check names, or the message of a program's failure.
-    pub fn in_violation(violation: &Violation, names: &RunNames) -> Option<RecordName> {
+    pub(crate) fn in_violation(violation: &Violation, names: &RunNames) -> Option<RecordName> {
         if let (Some(id), Some(offset)) = (violation.partition, violation.offset) {
             let topic = names.topic(id.topic).filter(|it| !is_internal(it.as_str()))?;
             return Some(RecordName::new((topic.as_str(), id.partition), offset.0));

@@ -267,7 +267,7 @@ impl FailureList {
     }
 
     /// The same for a campaign in `dir`. A bucket whose name may be of an earlier version counts for what its repro shows.
-    pub fn of_campaign_in(summary: &CampaignSummary, dir: &Path) -> FailureList {
+    pub(crate) fn of_campaign_in(summary: &CampaignSummary, dir: &Path) -> FailureList {
         let mut all = FailureList::of_campaign(summary);
         for (kept, bucket) in all.0.iter_mut().zip(&summary.buckets) {
             let file = dir.join(&bucket.repro);
@@ -296,7 +296,7 @@ impl FailureList {
     }
 
     /// Whether a kind of failure is open, and is not the failure called `own`.
-    pub fn is_open_beside(&self, own: &str, kind: &str, noticed: &BTreeSet<String>) -> bool {
+    pub(crate) fn is_open_beside(&self, own: &str, kind: &str, noticed: &BTreeSet<String>) -> bool {
         let like = || self.0.iter().filter(|it| it.is(kind, noticed));
         like().any(|it| it.state == State::Open) && like().all(|it| it.name != own)
     }

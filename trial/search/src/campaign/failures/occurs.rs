@@ -37,7 +37,7 @@ pub fn enough_seeds(strength: Option<(u64, u64)>) -> u64 {
 
 /// An estimate of the strength if shrinking has not measured it: `times` of a scenario's `runs` have shown the failure.
 /// `None` for a rare failure, whose repro is much stronger than its scenario.
-pub fn strength_in_campaign(times: u64, runs: u64) -> Option<[u64; 2]> {
+pub(crate) fn strength_in_campaign(times: u64, runs: u64) -> Option<[u64; 2]> {
     // The run of the repro itself does not count.
     let (fails, of) = (times.checked_sub(1)?, runs.checked_sub(1)?);
     ((1..=of).contains(&fails) && enough_seeds(Some((fails, of))) < UNKNOWN).then_some([fails, of])

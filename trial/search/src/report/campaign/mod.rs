@@ -7,7 +7,7 @@ pub mod starts;
 pub mod junit;
 pub mod markdown;
 pub mod messages;
-pub mod met;
+pub(crate) mod met;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -202,7 +202,7 @@ fn is_none(runs: &u64) -> bool {
 
 impl ScenarioRuns {
     /// Whether most runs have tested nothing. In a few, faults may have kept a client from its work.
-    pub fn is_inconclusive(&self) -> bool {
+    pub(crate) fn is_inconclusive(&self) -> bool {
         self.inconclusive.as_ref().is_some_and(|it| it.runs > self.runs / 2)
     }
 
@@ -424,7 +424,7 @@ impl CampaignSummary {
     }
 
     /// Whether most runs of a scenario have tested nothing.
-    pub fn is_inconclusive(&self) -> bool {
+    pub(crate) fn is_inconclusive(&self) -> bool {
         self.scenarios.iter().any(ScenarioRuns::is_inconclusive)
     }
 
@@ -460,7 +460,7 @@ impl CampaignSummary {
     }
 
     /// A line for each scenario with HTTP requests: `shop: 4,120 requests accepted, 0 rejected, 93 failed`.
-    pub fn request_lines(&self) -> Vec<String> {
+    pub(crate) fn request_lines(&self) -> Vec<String> {
         let all = self.scenarios.iter().filter(|ran| !ran.requests.is_empty());
         all.map(|ran| format!("{}: {}", ran.name, ran.requests)).collect()
     }
@@ -600,7 +600,7 @@ impl Bucket {
     }
 
     /// Whether a run exceeded a limit and did not do so again. That is trouble of the machine.
-    pub fn is_of_machine(&self) -> bool {
+    pub(crate) fn is_of_machine(&self) -> bool {
         !self.confirmed && [RUN_TIMEOUT, RUN_MEMORY, RUN_CRASH].contains(&self.check())
     }
 

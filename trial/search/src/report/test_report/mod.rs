@@ -97,7 +97,7 @@ impl TestCase {
 impl TestSuite {
     /// If these `checks` have judged programs: failures come first, and the checks of the cluster that held are one case.
     #[must_use]
-    pub fn with_programs_first(mut self, checks: &[String]) -> TestSuite {
+    pub(crate) fn with_programs_first(mut self, checks: &[String]) -> TestSuite {
         if checks.iter().any(|it| trial_sim::check::info(it).is_some_and(|it| it.of_programs)) {
             let has_held =
                 |it: &mut TestCase| it.outcome == Outcome::Passed && super::programs::is_of_cluster(&it.name);
@@ -122,7 +122,7 @@ impl TestReport {
     }
 
     /// Whether each test case has passed or was skipped.
-    pub fn is_good(&self) -> bool {
+    pub(crate) fn is_good(&self) -> bool {
         !self.cases().any(|case| matches!(case.outcome, Outcome::Failed | Outcome::Undecided))
     }
 }

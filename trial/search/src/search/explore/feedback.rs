@@ -102,7 +102,7 @@ impl Feedback {
     }
 
     /// Takes a run that has failed. A failure is found once, and hides what would follow it. So its faults count as well tried.
-    pub fn avoid(&mut self, written: &Scenario) {
+    pub(crate) fn avoid(&mut self, written: &Scenario) {
         for kind in kinds(written).into_iter().filter(|_| self.guide == Guide::Results) {
             self.results.entry(kind.clone()).or_default().1 += 1;
             *self.tried.entry(kind).or_default() += 2;

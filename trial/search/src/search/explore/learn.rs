@@ -57,7 +57,7 @@ pub fn usage(scenario: &Scenario) -> Arc<Usage> {
 }
 
 /// The same. `None` if the run is interrupted, or takes more real time than `limit`.
-pub fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<Usage>> {
+pub(crate) fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<Usage>> {
     let rolls = scenario.phases.chaos.0.min(LONGEST) + secs(5);
     let stops = rolls + TURN * scenario.topology.brokers + JOINING;
     let probe = probe(scenario, rolls, stops);

@@ -52,7 +52,7 @@ pub struct ProgramMet {
 }
 
 /// The theme that has drawn a fault with this id.
-pub fn theme_of(id: &str) -> Option<ThemeName> {
+pub(crate) fn theme_of(id: &str) -> Option<ThemeName> {
     let (name, _) = id.split_once('-').filter(|it| it.1.parse::<u32>().is_ok())?;
     THEMES.iter().map(|it| it.name).find(|it| it.name() == name)
 }

@@ -9,17 +9,17 @@
 //! - `planner`: writes a seed out as a scenario with plain faults.
 //! - `met`: what the programs meet in a run. `feedback` chooses the next seeds by it.
 
-pub mod usage;
-pub mod learn;
-pub mod peers;
-pub mod themes;
+pub(crate) mod usage;
+pub(crate) mod learn;
+pub(crate) mod peers;
+pub(crate) mod themes;
 pub mod schedule;
 mod feed;
 mod distance;
 mod openings;
-pub mod planner;
-pub mod met;
-pub mod feedback;
+pub(crate) mod planner;
+pub(crate) mod met;
+pub(crate) mod feedback;
 
 pub use self::{
     schedule::{Schedule, millis, secs},

@@ -59,7 +59,7 @@ impl Identity {
     }
 
     /// False if `other` has one of the same ids, or has not shown its own.
-    pub fn is_distinct_from(&self, other: &Identity) -> bool {
+    pub(crate) fn is_distinct_from(&self, other: &Identity) -> bool {
         [
             (&self.transactional_ids, &other.transactional_ids),
             (&self.group_instance_ids, &other.group_instance_ids),

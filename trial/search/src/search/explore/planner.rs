@@ -93,7 +93,7 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
 }
 
 /// Gives the user's scenario what was drawn for a run of it besides faults, where it still leaves that open.
-pub fn adopt_workload(scenario: &mut Scenario, written: &Scenario) {
+pub(crate) fn adopt_workload(scenario: &mut Scenario, written: &Scenario) {
     feed::spread(scenario);
     let links = &written.topology.network.links;
     if scenario.topology.network == Network::default()

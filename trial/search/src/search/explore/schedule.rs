@@ -67,7 +67,7 @@ impl Schedule<'_> {
     }
 
     /// Whether a theme may kill a program or a service on its way.
-    pub fn may_kill(&self) -> bool {
+    pub(crate) fn may_kill(&self) -> bool {
         !self.nemesis.except.contains(&ThemeName::Kills)
     }
 
@@ -113,7 +113,7 @@ impl Schedule<'_> {
     }
 
     /// A time that is a little longer than one of a program's timeouts of at most `most`. Short ones cost less, and are likelier.
-    pub fn beyond_timeout(&self, program: &ProgramUsage, dice: &mut Dice, most: Duration) -> Duration {
+    pub(crate) fn beyond_timeout(&self, program: &ProgramUsage, dice: &mut Dice, most: Duration) -> Duration {
         // Most libraries also have a request or socket timeout of 30 or 60 s, which no request states.
         let all = program.timeouts.values().copied().filter(|it| *it <= most).chain([secs(30), secs(60)]);
         let weighted: Vec<_> = all.map(|it| (3_600 / it.as_secs().clamp(30, 3_600), it)).collect();
@@ -155,7 +155,7 @@ impl Schedule<'_> {
     }
 
     /// Keeps all other episodes away for a time. Returns when that begins.
-    pub fn claim_all(&mut self, lasts: Duration) -> Duration {
+    pub(crate) fn claim_all(&mut self, lasts: Duration) -> Duration {
         let begins = self.now.max(self.ends + RECOVERY);
         self.now = begins + lasts.min(self.nemesis.longest_fault());
         begins
@@ -188,7 +188,7 @@ impl Schedule<'_> {
     }
 
     /// A moment right after one of the next such events of `instance`, which it has once in `every`.
-    pub fn ambush_at(
+    pub(crate) fn ambush_at(
         &self,
         event: EventPattern,
         every: Duration,
@@ -204,13 +204,13 @@ impl Schedule<'_> {
     }
 
     /// Adds a fault at such a moment.
-    pub fn add_ambush(&mut self, ambush: Ambush, act: Action, lasts: Duration) -> String {
+    pub(crate) fn add_ambush(&mut self, ambush: Ambush, act: Action, lasts: Duration) -> String {
         self.wait_until(ambush.by + lasts.min(self.nemesis.longest_fault()));
         self.add(ambush.when, act, lasts)
     }
 
     /// How long a broker's session outlives it. Only then can it register again, also after a controlled shutdown.
-    pub fn broker_session(&self) -> Duration {
+    pub(crate) fn broker_session(&self) -> Duration {
         let topology = &self.scenario.topology;
         let set = [&topology.controller_config, &topology.broker_config]
             .into_iter()
@@ -219,7 +219,7 @@ impl Schedule<'_> {
     }
 
     /// Reserves the brokers for a fault that takes one of them down, and returns when it may begin. `None` if `keep` forbids it.
-    pub fn claim_broker(&mut self, lasts: Duration) -> Option<Duration> {
+    pub(crate) fn claim_broker(&mut self, lasts: Duration) -> Option<Duration> {
         (spare_brokers(self.nemesis, &self.scenario) > 0).then(|| {
             let begins = self.now.max(self.brokers_return);
             self.brokers_return =
@@ -229,7 +229,7 @@ impl Schedule<'_> {
     }
 
     /// The same for a fault that cannot wait. It may overlap with others only if all brokers may be down.
-    pub fn claim_broker_now(&mut self, lasts: Duration) -> bool {
+    pub(crate) fn claim_broker_now(&mut self, lasts: Duration) -> bool {
         let former = self.brokers_return;
         let may_overlap = self.allows(ThemeName::AllBrokersDown)
             && spare_brokers(self.nemesis, &self.scenario) >= self.scenario.topology.brokers;
@@ -240,7 +240,7 @@ impl Schedule<'_> {
     }
 
     /// Takes a broker away, so that others take over. Returns the fault's id, and when they have.
-    pub fn fail_over(
+    pub(crate) fn fail_over(
         &mut self,
         node: Selector,
         lasts: Duration,
@@ -261,7 +261,7 @@ impl Schedule<'_> {
     }
 
     /// Restarts all brokers in turn, each for `down`. Returns when that begins and ends.
-    pub fn roll_brokers(&mut self, down: Duration) -> Option<[Duration; 2]> {
+    pub(crate) fn roll_brokers(&mut self, down: Duration) -> Option<[Duration; 2]> {
         let every = down + RECOVERY;
         let begins = self.claim_broker(down)?;
         let turn = down.max(self.broker_session()) + RECOVERY;
@@ -276,7 +276,7 @@ impl Schedule<'_> {
 
     /// Makes `instance` send the requests of an occasion. Returns the times between which it does, from now on. `None` if
     /// the scenario forbids it.
-    pub fn provoke(
+    pub(crate) fn provoke(
         &mut self,
         occasion: Occasion,
         program: &ProgramUsage,

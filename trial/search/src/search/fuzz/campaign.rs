@@ -449,7 +449,7 @@ impl Campaign {
 
     /// Like `run`, but lets the caller carry out the runs, for example in worker processes. `hands` makes one
     /// function for each job. That function carries out a run, or returns `None` to end its job.
-    pub fn run_by<H: FnMut(&Proposal) -> Option<FinishedRun>>(
+    pub(crate) fn run_by<H: FnMut(&Proposal) -> Option<FinishedRun>>(
         &self,
         hands: impl Fn() -> H + Sync,
         going_on: impl Fn() -> bool + Sync,

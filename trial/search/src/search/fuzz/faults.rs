@@ -142,12 +142,12 @@ impl FaultTargets {
     }
 
     /// Whether there are group members, and all use the protocol of KIP-848.
-    pub fn are_modern(&self) -> bool {
+    pub(crate) fn are_modern(&self) -> bool {
         self.modern
     }
 
     /// Whether there are transactions.
-    pub fn have_transactions(&self) -> bool {
+    pub(crate) fn have_transactions(&self) -> bool {
         self.transactions
     }
 
@@ -163,7 +163,7 @@ impl FaultTargets {
 
     /// A random partition with followers; any partition if none has followers; `None` if there are no
     /// partitions.
-    pub fn replicated_partition(&self, dice: &mut Dice) -> Option<PartitionName> {
+    pub(crate) fn replicated_partition(&self, dice: &mut Dice) -> Option<PartitionName> {
         let replicated: Vec<&PartitionName> = self
             .partitions
             .iter()
@@ -176,7 +176,7 @@ impl FaultTargets {
     }
 
     /// A random broker by its number.
-    pub fn one_broker(&self, dice: &mut Dice) -> Selector {
+    pub(crate) fn one_broker(&self, dice: &mut Dice) -> Selector {
         Selector::Broker(dice.between(1, self.brokers.into()) as u32)
     }
 
@@ -282,7 +282,7 @@ impl FaultTargets {
     }
 
     /// A trigger at a random time between two, in milliseconds.
-    pub fn time_between(&self, from: u64, to: u64, dice: &mut Dice) -> When {
+    pub(crate) fn time_between(&self, from: u64, to: u64, dice: &mut Dice) -> When {
         When::at(Span::millis(dice.between(from, to)))
     }
 
@@ -376,7 +376,7 @@ impl FaultTargets {
     }
 
     /// Delays one kind of message between two nodes, so that everything else happens first.
-    pub fn delayed_messages(&self, id: String, when: When, dice: &mut Dice) -> Fault {
+    pub(crate) fn delayed_messages(&self, id: String, when: When, dice: &mut Dice) -> Fault {
         let messages = self.messages(dice);
         // This number is not used. Without it, every seed would draw other faults.
         self.latency(dice);

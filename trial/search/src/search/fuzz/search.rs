@@ -78,7 +78,7 @@ impl Search {
     }
 
     /// See [`Strategy::avoid_start_race`].
-    pub fn avoid_start_race(&mut self, scenario: &str) {
+    pub(crate) fn avoid_start_race(&mut self, scenario: &str) {
         self.strategy.avoid_start_race(scenario);
     }
 

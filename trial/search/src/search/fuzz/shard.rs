@@ -30,7 +30,7 @@ impl Shard {
     ///
     /// `read` returns an environment variable. Fails if only one of the two variables is set, if one is not a
     /// number, or if the part is out of range.
-    pub fn of_environment(read: impl Fn(&str) -> Option<String>) -> Result<Shard, String> {
+    pub(crate) fn of_environment(read: impl Fn(&str) -> Option<String>) -> Result<Shard, String> {
         // The variable with the part's number, the number of the first part, the variable with the count of
         // parts.
         const SCHEDULERS: [(&str, u64, &str); 6] = [

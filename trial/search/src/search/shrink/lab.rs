@@ -143,7 +143,7 @@ impl<'a> Lab<'a> {
     }
 
     /// Whether the original failure disappears without the planted bugs.
-    pub fn needs_plant(&self) -> bool {
+    pub(crate) fn needs_plant(&self) -> bool {
         self.needs_plant
     }
 
@@ -153,7 +153,7 @@ impl<'a> Lab<'a> {
     }
 
     /// Names the current pass, for progress reports.
-    pub fn doing(&mut self, step: &'static str) {
+    pub(crate) fn doing(&mut self, step: &'static str) {
         self.step = step;
     }
 
@@ -163,7 +163,7 @@ impl<'a> Lab<'a> {
     }
 
     /// Goes on until `share` hundredths of the limits are used.
-    pub fn go_on_until(&mut self, share: u32) {
+    pub(crate) fn go_on_until(&mut self, share: u32) {
         self.share = share;
         self.stopped = self.called_off;
     }
@@ -221,7 +221,7 @@ impl<'a> Lab<'a> {
     }
 
     /// Accepts weaker candidates again.
-    pub fn unguard(&mut self) {
+    pub(crate) fn unguard(&mut self) {
         self.floor = 0;
     }
 
@@ -386,7 +386,7 @@ impl<'a> Lab<'a> {
     }
 
     /// Whether a plain run of the result passes or fails otherwise, although a branch may have chosen it.
-    pub fn was_misled(&self, last: &Run) -> bool {
+    pub(crate) fn was_misled(&self, last: &Run) -> bool {
         self.branches.has_forked() && last.violations.iter().all(|it| it.identity() != self.wanted.identity)
     }
 

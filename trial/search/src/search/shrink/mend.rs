@@ -11,7 +11,7 @@ use crate::scenario::{
 
 /// Renames nodes everywhere. If `name` returns `None`, the node is gone: faults that name it are removed, and
 /// in a cut the node is removed from its side.
-pub fn rename_nodes(scenario: &mut Scenario, name: impl Fn(&Selector) -> Option<Selector>) {
+pub(crate) fn rename_nodes(scenario: &mut Scenario, name: impl Fn(&Selector) -> Option<Selector>) {
     scenario.faults.retain_mut(|fault| {
         for (_, part) in fault.act.parts() {
             if let Part::Sides(sides, _) = part {
@@ -50,7 +50,7 @@ fn rename(selector: &mut Selector, name: &impl Fn(&Selector) -> Option<Selector>
 }
 
 /// Removes everything that names a partition for which `exists` is false.
-pub fn drop_partitions(scenario: &mut Scenario, exists: impl Fn(&PartitionName) -> bool) {
+pub(crate) fn drop_partitions(scenario: &mut Scenario, exists: impl Fn(&PartitionName) -> bool) {
     scenario.faults.retain_mut(|fault| {
         let named = fault.when.event.as_ref().and_then(|event| event.partition.clone());
         let hit = fault.act.parts().into_iter().filter_map(|(_, part)| match part {
@@ -128,7 +128,7 @@ pub fn drop_topic(scenario: &mut Scenario, topic: &str) {
 }
 
 /// Removes the actions of operators that name a group without clients. Returns the groups that have some.
-pub fn drop_groups(scenario: &mut Scenario) -> Vec<String> {
+pub(crate) fn drop_groups(scenario: &mut Scenario) -> Vec<String> {
     let groups: Vec<String> =
         scenario.workload.iter().filter_map(|actor| actor.group()).map(String::from).collect();
     let is_there = |action: &mut AdminAction| {
@@ -169,7 +169,7 @@ fn is_about(action: &mut AdminAction, topic: &str) -> bool {
 
 /// The scenario with its second cluster in the place of the first. Unlike `Scenario::of_other_cluster` it writes out no
 /// clients, so a second swap restores the scenario.
-pub fn swapped(scenario: &Scenario) -> Scenario {
+pub(crate) fn swapped(scenario: &Scenario) -> Scenario {
     let mut other = scenario.clone();
     if let Some(second) = &mut other.second_cluster {
         std::mem::swap(&mut other.topology, &mut second.topology);
@@ -182,6 +182,6 @@ pub fn swapped(scenario: &Scenario) -> Scenario {
 }
 
 /// The number of faults in all clusters of a scenario.
-pub fn count_faults(scenario: &Scenario) -> usize {
+pub(crate) fn count_faults(scenario: &Scenario) -> usize {
     scenario.faults.len() + scenario.second_cluster.as_ref().map_or(0, |second| second.faults.len())
 }

@@ -44,7 +44,7 @@ use super::{Dice, ProgramUsage, Schedule, ThemeName, Usage, schedule::spare_brok
 use crate::scenario::Scenario;
 
 /// All themes.
-pub static THEMES: &[Theme] = &[
+pub(crate) static THEMES: &[Theme] = &[
     // The cluster.
     elections::THEME,
     broker_rolls::THEME,

@@ -100,7 +100,7 @@ pub(super) struct Drawing<'a> {
 
 impl Drawing<'_> {
     /// Adds the areas of a stage that apply.
-    pub fn add_areas(&self, stage: Stage, scenario: &mut Scenario) {
+    pub(crate) fn add_areas(&self, stage: Stage, scenario: &mut Scenario) {
         for area in Area::ALL.iter().filter(|area| area.stage == stage) {
             if let Some(mut dice) = area.roll(self, (area.applies)(scenario, self)) {
                 (area.add)(scenario, self, &mut dice);
