@@ -9,12 +9,13 @@ use trial_search::search::planned;
 
 use super::{Folder, TRIAL, folder, script};
 
-const SEED: u64 = 7;
+const SEED: u64 = 1;
 
-/// A program that counts. It fails if it is killed and finds its old file.
-fn counter(name: &str) -> (Folder, Scenario) {
-    let program =
-        script("[ -e count ] && exit 3; for i in $(seq 60); do echo $i > count; sync; sleep 1; done");
+/// A program that writes a file. It fails once if it starts again and finds that file.
+fn writer(name: &str) -> (Folder, Scenario) {
+    let program = script(
+        "[ -e count ] && [ ! -e seen ] && { : >seen; exit 3; }; while :; do echo 1 >count; sleep 1; done",
+    );
     let more = json!({
         "nemesis": { "explore": ["kills"], "between": ["2s", "4s"], "longest": "1s" },
         "phases": { "chaos": "5s", "settle": "5s" },
@@ -26,7 +27,7 @@ fn counter(name: &str) -> (Folder, Scenario) {
 
 #[test]
 fn the_library_draws_the_faults_without_any_setup() {
-    let (_folder, scenario) = counter("explore-library");
+    let (_folder, scenario) = writer("explore-library");
     let run = simulate(&scenario, SEED, Options::default());
     assert!(!run.faults.is_empty(), "{:?}", run.violations);
     let drawn = planned(&scenario, SEED);
@@ -36,7 +37,7 @@ fn the_library_draws_the_faults_without_any_setup() {
 
 #[test]
 fn the_simulator_rejects_faults_that_are_not_drawn() {
-    let (_folder, scenario) = counter("explore-unplanned");
+    let (_folder, scenario) = writer("explore-unplanned");
     for scenario in [trial_sim::world::director::nemesis::written_out(&scenario, SEED), scenario] {
         let run = trial_sim::simulate(&scenario, SEED, Options::default());
         assert!(!run.kept());
@@ -51,18 +52,18 @@ fn the_simulator_rejects_faults_that_are_not_drawn() {
 
 #[test]
 fn each_command_that_takes_a_scenario_draws_the_faults() {
-    let (folder, _) = counter("explore-commands");
+    let (folder, _) = writer("explore-commands");
     let commands = [
-        ("run it", "programs_stay_up"),
-        ("replay it --set seed=7", "programs_stay_up"),
-        ("explain it", "programs_stay_up"),
-        ("story it", "crash"),
-        ("diff it it", "same"),
-        ("check-determinism it --seeds 1", "identical"),
-        ("sweep it --seeds 1", "programs_stay_up"),
-        ("shrink it --runs 2", "programs_stay_up"),
+        ("run it", "programs_do_not_fail"),
+        ("replay it --seed 1", "programs_do_not_fail"),
+        ("explain it", "programs_do_not_fail"),
+        ("story it", "crash app for 1s"),
+        ("diff it it", "are the same run"),
+        ("check-determinism it --seeds 1", "1 seed × 4"),
+        ("sweep it --seeds 1", "0 of 1"),
+        ("shrink it --runs 2", "programs_do_not_fail"),
         ("trace export it --as csv -o events.csv", "events.csv"),
-        ("view it -o page.html", "page.html"),
+        ("view it --no-open -o page.html", "page.html"),
     ];
     let mut wrong = Vec::new();
     for (words, expected) in commands {
