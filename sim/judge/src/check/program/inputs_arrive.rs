@@ -19,7 +19,7 @@ declare! {
     finds DestinationUnreadable "cannot read {detail}";
 }
 
-/// The world reports the violations, because it reads the destinations: see `world/programs/arrivals/`.
+/// The guests report the violations, because they read the destinations: see `sim/guests/src/programs/arrivals/`.
 struct InputsArrive;
 
 impl Check for InputsArrive {}

@@ -13,7 +13,7 @@ declare! {
     finds ServiceStaysHalfBroken "the service {detail} stays half broken";
 }
 
-/// The world reports the violations, because it sends the requests: see `world/programs/recovery/`.
+/// The guests report the violations, because they send the requests: see `sim/guests/src/programs/recovery/`.
 struct ServicesRecover;
 
 impl Check for ServicesRecover {}
