@@ -358,9 +358,9 @@ fn all_topic_rules(
     let altered = scenario.altered_topics();
     let made = scenario.topics_of_clients();
     let all_topics =
-        scenario.topology.topics.iter().chain(scenario.created_topics()).chain(&altered).chain(&made);
+        || scenario.topology.topics.iter().chain(scenario.created_topics()).chain(&altered).chain(&made);
     let mut topics: Vec<(String, TopicRules)> = Vec::new();
-    for topic in all_topics {
+    for topic in all_topics() {
         let rules = topic_rules(topic, defaults, scenario);
         match topics.iter_mut().find(|(name, _)| *name == topic.name) {
             Some((_, known)) => *known = known.or(&rules),
@@ -375,7 +375,7 @@ fn all_topic_rules(
             *rules = rules.or(defaults);
         }
     }
-    // Brokers create internal topics themselves, so no topic settings of the scenario apply to them.
+    // Brokers create internal topics themselves, unless the scenario is first. An operator can alter them, too.
     let ours = |topic: &str| TopicRules {
         unclean_on_request: requests_unclean_election(scenario, topic),
         ..defaults.clone()
@@ -390,7 +390,11 @@ fn all_topic_rules(
         (TRANSACTIONS_TOPIC, of_transactions),
         (SHARE_STATE_TOPIC, of_shares),
     ]
-    .map(|(name, rules)| (name.to_string(), rules));
+    .map(|(name, of_brokers)| {
+        let own = all_topics().filter(|topic| topic.name == name);
+        let own = own.map(|topic| topic_rules(topic, &of_brokers, scenario));
+        (name.to_string(), own.fold(of_brokers.clone(), |rules, own| rules.or(&own)))
+    });
     internal.into_iter().chain(topics).collect()
 }
 

@@ -193,3 +193,26 @@ fn a_cluster_may_wait_for_kafkas_timeouts() {
     let (code, said) = run("waits", &scenario, &[]);
     assert!(code == 0 && said.contains("the cluster has settled"), "{code} {said}");
 }
+
+#[test]
+fn an_internal_topic_may_allow_unclean_elections_by_its_own_config() {
+    let text = std::fs::read_to_string(
+        trial_tests::root().join("scenarios/excuses/group-loses-its-epoch.scenario.json"),
+    );
+    let unclean = |place: &[&str], value: bool| trial::scenario::Change {
+        path: [&["topology"], place, &["unclean.leader.election.enable"]]
+            .concat()
+            .into_iter()
+            .map(Into::into)
+            .collect(),
+        value: value.into(),
+    };
+    let changes = [
+        unclean(&["controller_config"], false),
+        unclean(&["topics", "0", "config"], true),
+        unclean(&["topics", "1", "config"], true),
+    ];
+    let scenario = trial::scenario::load(&text.unwrap(), &changes).unwrap();
+    let run = trial::simulate(&scenario, 1, trial::Options::default());
+    assert!(run.kept(), "{:?}", run.violations);
+}
