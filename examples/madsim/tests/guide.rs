@@ -2,20 +2,11 @@
 
 #![cfg(madsim)]
 
-use trial_model::protocol::topics::NewTopic;
 use trial_serve::{Layout, Watch, simulated::Cluster};
 
 #[madsim::test]
 async fn my_service_survives_a_dead_leader() {
-    let mut layout = Layout::of(3, 3);
-    layout.topics.push(NewTopic {
-        name: "orders".into(),
-        partitions: 1,
-        replication_factor: 3,
-        assignment: Vec::new(),
-        config: Vec::new(),
-    });
-    let cluster = Cluster::start(layout, [10, 92, 0, 1].into(), Watch::default());
+    let cluster = Cluster::start(Layout::of(3, 3), [10, 92, 0, 1].into(), Watch::default());
     cluster.ready().await.unwrap();
     // ... start your service on a node of its own, with `cluster.bootstrap()` ...
     let leader = cluster.leader("orders", 0).await.unwrap();

@@ -151,12 +151,30 @@ fn has_all(known: &DescribeClientQuotasResponse, request: &AlterClientQuotasRequ
 }
 
 /// All topics with their partitions. Empty if no broker responds.
+#[cfg(not(feature = "madsim"))]
 pub(crate) async fn topics(book: &AddressBook, brokers: &[NodeId]) -> Vec<TopicMetadata> {
     let request = Request::Metadata(MetadataRequest { topics: None, allow_auto_topic_creation: false });
     match ask_any(book, brokers, &request).await {
         Some(Response::Metadata(response)) => response.topics,
         _ => Vec::new(),
     }
+}
+
+/// Asks for a topic as a producer does, so that the brokers create it if their settings allow that. Waits for the new topic
+/// as long as a request may take. `None` if it does not come.
+#[cfg(feature = "madsim")]
+pub(crate) async fn topic(book: &AddressBook, brokers: &[NodeId], name: TopicName) -> Option<TopicMetadata> {
+    let topics = Some(vec![TopicRef::Name(name)]);
+    let request = Request::Metadata(MetadataRequest { topics, allow_auto_topic_creation: true });
+    let deadline = tokio::time::Instant::now() + REQUEST_TIMEOUT;
+    while tokio::time::Instant::now() < deadline {
+        let Response::Metadata(response) = ask_any(book, brokers, &request).await? else { return None };
+        if let Some(topic) = response.topics.into_iter().find(|topic| !topic.partitions.is_empty()) {
+            return Some(topic);
+        }
+        tokio::time::sleep(RETRY_BACKOFF).await;
+    }
+    None
 }
 
 /// The response of the first of `brokers` that responds within a second.

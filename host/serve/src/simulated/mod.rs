@@ -93,12 +93,13 @@ impl Cluster {
         self.operate(setup::until_ready(Arc::clone(&self.shared.book), self.layout.topics.clone())).await
     }
 
-    /// The leader of a partition, as the first broker that answers knows it.
+    /// The leader of a partition, as the first broker that answers knows it. It asks as a producer does, so the brokers
+    /// create an unknown topic unless `auto.create.topics.enable` is off.
     pub async fn leader(&self, topic: &str, partition: u32) -> Option<NodeId> {
         let book = Arc::clone(&self.shared.book);
         let brokers: Vec<NodeId> = self.layout.brokers.keys().copied().collect();
-        let topics = self.operate(async move { setup::topics(&book, &brokers).await }).await;
-        let topic = topics.iter().find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic))?;
+        let name = topic.into();
+        let topic = self.operate(async move { setup::topic(&book, &brokers, name).await }).await?;
         topic.partitions.iter().find(|it| it.partition == partition)?.leader
     }
 
