@@ -197,12 +197,12 @@ mod tests {
     /// The summary of a campaign in which a check has failed.
     const SUMMARY: &str = r#"{
         "format": 2, "build": {"trial": "0.1.0", "binary": "4be1f07c"},
-        "what": {"base": 1, "scenarios": [], "strategy": "", "planted": [], "unlimited": false, "without": [], "canary": false},
+        "what": {"base": "1", "scenarios": [], "strategy": "", "planted": [], "unlimited": false, "without": [], "canary": false},
         "of": 4, "shards": [1], "scenarios": [], "runs": 500, "simulated_ms": 600000000, "took_ms": 615000,
         "interrupted": false, "regressions": [], "events": {}, "unreached": ["no broker is up"], "exit": 1,
         "buckets": [{
             "kind": "acked_records_are_readable/3f7a", "headline": "an acknowledged record is gone",
-            "times": {"leader-crash": 3}, "index": 5, "seed": 7, "scenario": "leader-crash", "faults": 41,
+            "times": {"leader-crash": 3}, "index": 5, "seed": "7", "scenario": "leader-crash", "faults": 41,
             "confirmed": true, "parts": [], "repro": "buckets/acked_records_are_readable-3f7a/repro.json", "report": ""
         }]
     }"#;
