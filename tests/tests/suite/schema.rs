@@ -75,7 +75,8 @@ fn the_schema_refuses_what_the_loader_refuses() {
 /// Strict readers refuse a schema with a format, or a keyword, that JSON Schema does not have.
 #[test]
 fn the_schema_has_only_what_json_schema_has() {
-    const KNOWN: [&str; 26] = [
+    const KNOWN: [&str; 27] = [
+        "deprecated",
         "$schema",
         "$defs",
         "$ref",
