@@ -259,7 +259,7 @@ impl History {
     }
 
     /// Whether the same process of a client sent both records.
-    pub(crate) fn from_same_process(&self, one: &SentRecord, another: &SentRecord) -> bool {
+    pub(crate) fn are_of_one_process(&self, one: &SentRecord, another: &SentRecord) -> bool {
         let between = one.at.min(another.at)..=one.at.max(another.at);
         let ended = |(node, at): &(NodeId, Instant)| *node == one.node && between.contains(at);
         one.node == another.node && !self.ends.iter().any(ended)

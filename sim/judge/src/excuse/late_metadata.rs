@@ -135,7 +135,7 @@ mod tests {
         for (broker, forgotten, last_is_late, unsettled) in
             [(1, 3, true, 0), (1, 2, true, 1), (1, 3, false, 1), (2, 3, true, 1)]
         {
-            let mut bench = Bench::of("isr_is_full").begun();
+            let mut bench = Bench::on_zookeeper("isr_is_full").begun();
             bench.phase(Phase::Settle).shrink(1, 1, &[1, 2]);
             bench.say(b(broker), Event::LiveBrokersForgotten { brokers: set(&[forgotten]) });
             let (controller, epoch, broker_epoch, error) = (b(2), LeaderEpoch(1), BrokerEpoch(99), None);

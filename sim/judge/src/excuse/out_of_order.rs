@@ -55,7 +55,7 @@ impl Scene<'_> {
         let own =
             || self.history.records.iter().rev().filter(|it| (it.node, it.place) == (sent.node, sent.place));
         let earlier = || own().filter(|it| it.nth < sent.nth);
-        let previous = earlier().next().filter(|it| self.history.from_same_process(it, sent));
+        let previous = earlier().next().filter(|it| self.history.are_of_one_process(it, sent));
         // A leader accepts any sequence number of a new producer, so a later batch may have come first.
         let (Some(previous), Some(partition)) = (previous, self.cluster.partition(id)) else { return true };
         let follows_gap = previous.outcome != SendOutcome::Acked

@@ -54,7 +54,7 @@ impl Check for SendsKeepTheirOrder {
                         || deleted.any(|offset| scene.history.read(place as u32, Offset(offset)).is_none())
                 });
                 let had_copy = !idempotent && (gone_unread || sent.acked_at.is_some_and(|at| at.0 < last.2));
-                if had_copy || !scene.history.from_same_process(last.1, sent) {
+                if had_copy || !scene.history.are_of_one_process(last.1, sent) {
                     continue;
                 }
                 let (before, before_at) = (last.1, last.2);
