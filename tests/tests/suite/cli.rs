@@ -387,7 +387,6 @@ fn check_reports_valid_and_invalid_files() {
 fn lists_show_every_name_that_scenarios_can_use() {
     for (what, name) in [
         ("checks", "acked_records_are_readable"),
-        ("properties", "acked_records_are_readable"),
         ("events", "hw.advance"),
         ("faults", "slow_link           by from one_way? to "),
         ("selectors", "leader:orders-0"),
