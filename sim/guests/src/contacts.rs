@@ -36,7 +36,7 @@ pub struct RequestTimes {
 
 impl Contacts {
     /// Counts a request that begins with these bytes.
-    pub(crate) fn note_request(&mut self, service: String, bytes: &[u8], now: u64) {
+    pub fn note_request(&mut self, service: String, bytes: &[u8], now: u64) {
         let head = &bytes[..bytes.len().min(HEAD)];
         let verb =
             VERBS.iter().filter_map(|it| Some((find_text(head, it)?, *it))).min().map_or("", |it| it.1);
