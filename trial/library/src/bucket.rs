@@ -129,6 +129,7 @@ fn filled(violation: &Violation, names: &RunNames) -> String {
 /// Source files that have moved since the first release: the present path, and the path in that release. So a panic
 /// keeps its kind when its file moves. The first row that matches applies.
 const MOVED: &[(&str, &str)] = &[
+    ("host/http/src/lib.rs", "model/host/services/src/http.rs"),
     ("host/", "model/host/"),
     ("model/src/consumer/classic/assignor/", "model/src/consumer/assignor/"),
     ("model/src/consumer/classic/", "model/src/consumer/"),
@@ -136,6 +137,9 @@ const MOVED: &[(&str, &str)] = &[
     ("model/src/group/modern/", "model/src/group/consumer/"),
     ("model/src/record/", "model/src/log/"),
     ("sim/judge/src/check/", "sim/src/check/"),
+    ("sim/judge/src/lib.rs", "sim/src/check/mod.rs"),
+    ("sim/judge/src/require/no_duplicate_processing.rs", "sim/src/check/require/no_repeats.rs"),
+    ("sim/judge/src/require/produce_latency.rs", "sim/src/check/require/wait.rs"),
     ("sim/judge/src/state/", "sim/src/mirror/"),
     ("sim/judge/src/history.rs", "sim/src/history.rs"),
     ("sim/judge/src/", "sim/src/check/"),
@@ -148,6 +152,30 @@ const MOVED: &[(&str, &str)] = &[
     ("sim/trace/src/digest.rs", "sim/src/digest.rs"),
     ("sim/trace/src/names.rs", "sim/src/names.rs"),
     ("sim/trace/src/world_event.rs", "sim/src/world_event.rs"),
+    ("sim/trace/src/acted.rs", "sim/src/acted/setting.rs"),
+    ("sim/trace/src/batch.rs", "sim/src/world/batch.rs"),
+    ("sim/trace/src/congestion.rs", "sim/src/network/saturation.rs"),
+    ("sim/trace/src/disk_usage.rs", "sim/src/disk/usage.rs"),
+    ("sim/trace/src/state/new_disks.rs", "sim/src/check/excuse/new_disks.rs"),
+    ("sim/trace/src/state/", "sim/src/mirror/"),
+    ("sim/trace/src/lib.rs", "sim/src/trace/mod.rs"),
+    ("sim/trace/src/", "sim/src/trace/"),
+    ("sim/world/src/cpu.rs", "sim/src/cpu.rs"),
+    ("sim/world/src/interruption.rs", "sim/src/world/programs/interruption.rs"),
+    ("sim/world/src/lib.rs", "sim/src/world/mod.rs"),
+    ("sim/world/src/", "sim/src/world/"),
+    ("sim/guests/src/programs/services/stub/mod.rs", "sim/src/world/programs/services/stub.rs"),
+    ("sim/guests/src/programs/services/stub/routes.rs", "model/host/services/src/stub.rs"),
+    ("sim/guests/src/", "sim/src/world/"),
+    ("sim/scenario/src/family.rs", "sim/src/family.rs"),
+    ("sim/scenario/src/words.rs", "sim/src/words.rs"),
+    ("sim/scenario/src/lib.rs", "sim/src/scenario/mod.rs"),
+    ("sim/scenario/src/workload/processor.rs", "sim/src/scenario/processor.rs"),
+    ("sim/scenario/src/workload/program.rs", "sim/src/scenario/program.rs"),
+    ("sim/scenario/src/workload/share_consumer.rs", "sim/src/scenario/share_consumer.rs"),
+    ("sim/scenario/src/workload/consumer.rs", "sim/src/scenario/workload.rs"),
+    ("sim/scenario/src/workload/http_stub.rs", "sim/src/scenario/services.rs"),
+    ("sim/scenario/src/", "sim/src/scenario/"),
 ];
 
 /// The path that a source file had in the first release.
@@ -254,6 +282,19 @@ mod tests {
             panic("sim/src/check/isr_is_full.rs:12:3"),
             panic("sim/judge/src/check/partition/isr_is_full.rs:12:3")
         );
+    }
+
+    #[test]
+    fn files_in_the_crates_below_sim_have_their_first_paths() {
+        for (now, then) in [
+            ("sim/scenario/src/faults/bit_rot.rs", "sim/src/scenario/faults/bit_rot.rs"),
+            ("sim/trace/src/golden.rs", "sim/src/trace/golden.rs"),
+            ("sim/world/src/lib.rs", "sim/src/world/mod.rs"),
+            ("sim/world/src/pods/kubelet.rs", "sim/src/world/pods/kubelet.rs"),
+            ("sim/guests/src/kafka/disk.rs", "sim/src/world/kafka/disk.rs"),
+        ] {
+            assert_eq!(first_home(now), then);
+        }
     }
 
     #[test]
