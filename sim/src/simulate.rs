@@ -210,8 +210,8 @@ fn put_reported_first(scenario: &Scenario, run: &mut Run) {
 }
 
 pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names: &SharedNames) -> World {
-    let whole_seed = scenario.cluster_seed(seed);
-    let seed = scenario.first_seed(whole_seed);
+    let whole_seed = scenario.cluster_seed(scenario.later_seed(seed));
+    let seed = scenario.first_seed(scenario.cluster_seed(seed));
     let all_nodes = AllNodes::of(scenario);
     for (node, name) in scenario.client_names() {
         names.get().call(node, &name);
@@ -274,8 +274,7 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
         ClusterStart::UnderLoad => director,
     };
     let director = director.with_spares(scenario).waiting_for_stack(scenario);
-    let except = options.without.iter().map(|check| (*check).to_string()).collect();
-    let judged = (!options.unjudged).then(|| judging::judge_setup(scenario, &all_nodes, except));
+    let judged = judging::setup_with(scenario, &all_nodes, options);
     let inspector = judged.as_ref().map(|setup| Inspector::new(setup, Box::new(names.clone())));
     // Observers may lag behind the simulation. They have names of their own, which lag as much.
     let seen = SharedNames::default();
@@ -291,7 +290,13 @@ pub(crate) fn build(scenario: &Scenario, seed: u64, options: &mut Options, names
     options.readers.drain(..).for_each(|reader| recorder.add(reader));
     options.scribe.iter().for_each(|scribe| recorder.add(scribe.reader()));
     let judge = judge.map(|judge| Box::new(judge) as Box<dyn Observer>);
-    let observers = Observers { recorder, tally: Tally::new(all_nodes.built_in.auditor), judge, names: seen };
+    let observers = Observers {
+        recorder,
+        tally: Tally::new(all_nodes.built_in.auditor),
+        judge,
+        names: seen,
+        history: None,
+    };
     let mut world = World::new(
         node_setups.collect(),
         network,

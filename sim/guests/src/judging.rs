@@ -1,5 +1,7 @@
 //! How guests reach the judge of their world.
 
+use std::sync::Arc;
+
 use trial_judge::{Judge, check::Inspector, observing::JudgeAside, wire::WireFact};
 use trial_model::units::NodeId;
 use trial_world::World;
@@ -17,7 +19,7 @@ pub fn tell_judge(world: &mut World, node: NodeId, facts: impl IntoIterator<Item
     let now = world.now();
     let facts: Vec<_> = facts.into_iter().map(|fact| (now, node, fact)).collect();
     if !facts.is_empty() {
-        world.tell_observer(Box::new(JudgeAside::Wire(facts)));
+        world.tell_observer(Arc::new(JudgeAside::Wire(facts)));
     }
 }
 

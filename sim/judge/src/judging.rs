@@ -160,6 +160,19 @@ impl Judge {
         }
     }
 
+    /// Whether a judge with this setup would be in the same state, after the same faults and events.
+    pub fn shares_past_with(&self, setup: &JudgeSetup) -> bool {
+        let time = Instant::ZERO + self.now.since(self.cluster.stack_ready.unwrap_or_default());
+        self.setup.without_future(time) == setup.without_future(time)
+    }
+
+    /// Goes on with a setup that [shares its past](Self::shares_past_with).
+    pub fn take_future(&mut self, setup: JudgeSetup) {
+        self.checks.iter_mut().for_each(|(_, check)| check.take_future(&setup));
+        self.cluster.take_future(&setup);
+        self.setup = setup;
+    }
+
     /// Takes the violations that an [`Inspector`](super::Inspector) has found. Call this before the end of their
     /// instants.
     pub(crate) fn take_asides(&mut self, asides: Vec<EarlyViolation>) {

@@ -1,5 +1,7 @@
 //! How the world shows a run to the judge and to the inspector.
 
+use std::sync::Arc;
+
 use trial_model::{
     machine::{Effects, Input},
     time::Instant,
@@ -16,6 +18,7 @@ use trial_trace::{
 use crate::{Inspector, Judge, found::EarlyViolation, wire::WireFact};
 
 /// What reaches the judge beside the events, as an [`Aside`] of a batch.
+#[derive(Clone)]
 pub enum JudgeAside {
     /// What the inspector has found in the nodes' memory.
     Violations(Vec<EarlyViolation>),
@@ -27,7 +30,7 @@ impl Observer for Judge {
     fn see(&mut self, batch: &mut Batch) {
         self.take_blocked(std::mem::take(&mut batch.blocked));
         for aside in batch.asides.drain(..) {
-            match *aside.downcast().expect("all asides are for the judge") {
+            match Arc::unwrap_or_clone(aside.downcast().expect("all asides are for the judge")) {
                 JudgeAside::Violations(found) => self.take_asides(found),
                 JudgeAside::Wire(facts) => self.take_wire(facts),
             }
@@ -75,6 +78,6 @@ impl StepWatch for Inspector {
 
     fn take_aside(&mut self) -> Option<Aside> {
         let found = self.take_asides();
-        (!found.is_empty()).then(|| Box::new(JudgeAside::Violations(found)) as Aside)
+        (!found.is_empty()).then(|| Arc::new(JudgeAside::Violations(found)) as Aside)
     }
 }

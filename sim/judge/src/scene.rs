@@ -304,6 +304,8 @@ pub trait Check: Send {
     fn truth(&mut self, _scene: Scene<'_>, _found: &mut Found) {}
     /// A tenth of a second has passed.
     fn tick(&mut self, _scene: Scene<'_>, _found: &mut Found) {}
+    /// The run goes on with other faults, and its load ends at another time. A rule that keeps such a time renews it.
+    fn take_future(&mut self, _setup: &JudgeSetup) {}
     /// For liveness checks: what has not come to rest yet, if anything.
     fn unsettled(&self, _scene: Scene<'_>) -> Option<Unsettled> {
         None

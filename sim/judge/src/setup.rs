@@ -432,6 +432,24 @@ pub struct JudgeSetup {
 }
 
 impl JudgeSetup {
+    /// Without what the judge looks up only when a fault begins, and without the ends of work after this time of the scenario.
+    pub(crate) fn without_future(&self, time: Instant) -> JudgeSetup {
+        let mut past = self.clone();
+        for plan in past.clients.iter_mut().flat_map(|it| &mut it.work) {
+            for end in [&mut plan.until, &mut plan.calls.until].into_iter().filter(|end| **end > time) {
+                *end = Instant::FOREVER;
+            }
+        }
+        let JudgeSetup { stops, rolls, shutdowns, hiccups, lasting, disk_errors, harmless, aimed, .. } =
+            &mut past;
+        [stops, rolls, shutdowns, hiccups, lasting, disk_errors, harmless, aimed]
+            .into_iter()
+            .for_each(BTreeSet::clear);
+        (past.clock_jumps, past.clock_offsets, past.failed_apis) = Default::default();
+        (past.held_apis, past.dns_caches, past.hanging_writes) = Default::default();
+        past
+    }
+
     /// Whether a line that begins like a failure is a part of a service's ordinary log.
     pub(crate) fn is_only_logged(&self, node: NodeId, line: &str) -> bool {
         self.only_log.contains(&node) || is_prose(line) && !self.jobs.contains(&node)

@@ -2,17 +2,26 @@
 //!
 //! A seed holds its family and that time, and so names the same run everywhere. In `0xb7a9c_01e_3fa27c_05`, `b7a9c` is the
 //! tag, `01e` the time in tenths of a second, `3fa27c` the family and `05` the branch. Other seeds are ordinary.
+//!
+//! The tags `b7aa1` to `b7aaf` stand for runs with so many [rounds](crate::rounds) of faults before their own. Four
+//! neighbouring branches are a *limb*: their runs have those rounds in common.
 
 use std::time::Duration;
 
 use crate::{
     Scenario,
     file::{Action, Fault, Trigger},
+    rounds::{self, MOST_ROUNDS},
     values::Span,
 };
 use trial_model::rng::Rng;
 
 const TAG: u64 = 0xb7a9c;
+/// The number of shared rounds is added to it.
+const LIMB_TAG: u64 = 0xb7aa0;
+const TAG_SHIFT: u32 = 44;
+/// How many runs a limb has.
+pub(crate) const LIMB: u64 = 4;
 const TIME_MASK: u64 = 0xfff;
 const FAMILY_MASK: u64 = 0xffff_ff00;
 const BRANCH_MASK: u64 = 0xff;
@@ -26,12 +35,45 @@ const LEAD: Duration = Duration::from_secs(1);
 
 /// The time of the scenario from which the whole seed decides. `None` for an ordinary seed.
 pub fn branch_time(seed: u64) -> Option<Duration> {
-    (seed >> 44 == TAG).then(|| TIME_UNIT * ((seed >> 32) & TIME_MASK) as u32)
+    (seed >> TAG_SHIFT == TAG || shared_rounds(seed) > 0)
+        .then(|| TIME_UNIT * ((seed >> 32) & TIME_MASK) as u32)
 }
 
 /// The seed that decides everything before the branch time. An ordinary seed is its own.
 pub fn trunk_seed(seed: u64) -> u64 {
-    if branch_time(seed).is_some() { seed & !BRANCH_MASK } else { seed }
+    if branch_time(seed).is_some() { with_tag(seed & !BRANCH_MASK, TAG) } else { seed }
+}
+
+/// How many rounds of faults a run shares with its limb. Its own round follows them.
+pub fn shared_rounds(seed: u64) -> u32 {
+    let rounds = (seed >> TAG_SHIFT).checked_sub(LIMB_TAG).filter(|it| *it < MOST_ROUNDS.into());
+    rounds.unwrap_or(0) as u32
+}
+
+/// The same member of a family with another number of shared rounds. An ordinary seed stays as it is.
+pub fn with_shared_rounds(seed: u64, rounds: u32) -> u64 {
+    match (branch_time(seed), rounds.min(MOST_ROUNDS - 1)) {
+        (None, _) => seed,
+        (_, 0) => with_tag(seed, TAG),
+        (_, rounds) => with_tag(seed, LIMB_TAG + u64::from(rounds)),
+    }
+}
+
+/// The seed that decides the world from the branch time on, and the shared rounds. A run without those has its own.
+pub fn limb_seed(seed: u64) -> u64 {
+    if shared_rounds(seed) == 0 {
+        return seed;
+    }
+    with_tag(seed & !BRANCH_MASK, LIMB_TAG) | (place_of(seed) / LIMB)
+}
+
+/// The place of a seed in its block, from 0 on. Its siblings have the same.
+pub(crate) fn place_of(seed: u64) -> u64 {
+    seed.wrapping_sub(1) % BLOCK
+}
+
+fn with_tag(seed: u64, tag: u64) -> u64 {
+    (tag << TAG_SHIFT) | (seed & ((1 << TAG_SHIFT) - 1))
 }
 
 /// The `nth` other seed of the same family, counted from 1. A family has 256. An ordinary seed has unrelated ones.
@@ -46,7 +88,9 @@ pub fn sibling(seed: u64, nth: u64) -> u64 {
 /// The seed of a scenario's `nth` run in a campaign.
 pub fn campaign_seed(scenario: &Scenario, base: u64, nth: u64) -> u64 {
     match shared_start(scenario) {
-        Ok(time) if scenario.nemesis.is_some() => seed_in_families(base, nth, time),
+        Ok(time) if scenario.nemesis.is_some() => {
+            rounds::lengthened(scenario, seed_in_families(base, nth, time), nth)
+        }
         Ok(time) if nth >= SMALL_FAMILY => seed_in_small_families(base, nth, time),
         _ => nth_seed(base, nth),
     }
@@ -65,7 +109,7 @@ pub fn seed_in_small_families(base: u64, nth: u64, time: Duration) -> u64 {
 
 fn member(base: u64, nth: u64, block: u64, time: Duration) -> u64 {
     let units = ((time.as_millis() / TIME_UNIT.as_millis()) as u64).min(TIME_MASK);
-    (TAG << 44) | (units << 32) | (nth_seed(base, nth - nth % block) & FAMILY_MASK) | (nth % block + 1)
+    (TAG << TAG_SHIFT) | (units << 32) | (nth_seed(base, nth - nth % block) & FAMILY_MASK) | (nth % block + 1)
 }
 
 /// Until which time the runs of a scenario may be the same, or why they share no start.
@@ -98,9 +142,9 @@ fn earliest_time(fault: &Fault) -> Option<Duration> {
     }
 }
 
-/// Lets drawn faults count their events from the seed's branch time on.
-pub fn count_from_branch(faults: &mut [Fault], seed: u64) {
-    let time = branch_time(seed).filter(|it| !it.is_zero()).map(Span);
+/// Lets drawn faults count their events from this time on.
+pub fn count_from(faults: &mut [Fault], time: Option<Duration>) {
+    let time = time.filter(|it| !it.is_zero()).map(Span);
     for event in faults.iter_mut().filter_map(|it| it.when.event.as_mut()).filter(|it| it.after.is_none()) {
         event.from = event.from.or(time);
     }
@@ -129,6 +173,11 @@ impl Scenario {
     /// The seed with which a run begins. Only real processes in one cluster have families.
     pub fn first_seed(&self, seed: u64) -> u64 {
         if self.has_families() { trunk_seed(seed) } else { seed }
+    }
+
+    /// The seed that decides the rest of a run, apart from the draw of its faults.
+    pub fn later_seed(&self, seed: u64) -> u64 {
+        if self.has_families() { limb_seed(seed) } else { seed }
     }
 
     pub fn has_families(&self) -> bool {

@@ -18,7 +18,7 @@
 //! - `security`: listeners, users, certificates and ACLs.
 //! - `require`, `expect`: what the user's system needs, and the expected result.
 //! - `own_nodes`: the clients that Trial adds to a run.
-//! - `family`: seeds, and the runs that share their start.
+//! - `family`: seeds, and the runs that share their start. `rounds`: the runs that go on for longer.
 //! - `words`: numbers and lists in sentences.
 //! - `values`, `names`: values that are written as text, such as durations and rates, and names of nodes and checks.
 //! - `aliases`: keys with two names.
@@ -35,6 +35,7 @@ pub mod reading;
 pub mod require;
 pub mod own_nodes;
 pub mod family;
+pub mod rounds;
 pub mod words;
 pub mod arrival;
 pub mod workload;

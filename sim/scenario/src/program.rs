@@ -44,6 +44,9 @@ pub struct Verify {
     /// The programs are idle when they have done nothing new for this long. Default: `"10s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet: Option<Span>,
+    /// Whether Trial gives its JVMs options that make them start faster, as for a program. Default: true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tune_jvm: Option<bool>,
 }
 
 impl Verify {
@@ -89,6 +92,7 @@ impl Verify {
             memory: None,
             computes: None,
             cpus: None,
+            tune_jvm: self.tune_jvm,
         }
     }
 }

@@ -2,17 +2,22 @@
 //!
 //! A branch gives the result of [`simulate`]. Where that is not certain, the run starts afresh.
 
-use std::time::Duration;
+use std::{
+    io::{BufRead, BufReader, Read, Write},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use trial_model::time::Instant;
 
 pub use super::trunk::{on_one_cpu, remove_files_of};
 use super::{simulate, trunk::TrunkSlot};
-use crate::{Options, Run, Scenario};
+use crate::{Options, Run, Scenario, family::limb_seed};
 
 /// Why no further run is a branch, once one has had another digest than its plain replay.
 pub const BRANCH_DIFFERED: &str = "a branch differed from its plain replay";
+
+const UNDRAWN: &str = "the faults of `explore` are not drawn";
 
 /// How a run with real processes began.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,9 +61,18 @@ pub struct Branches {
     has_forked: bool,
     /// Whether the failing branch that was replayed had the same digest.
     is_faithful: Option<bool>,
+    /// Whether runs without real processes are forked, too.
+    forks_model: bool,
+    /// The seed of the last limb.
+    limb: Option<u64>,
 }
 
 impl Branches {
+    /// Also forks runs without real processes. No other thread of the process may work while a branch starts.
+    pub fn of_any_run() -> Branches {
+        Branches { forks_model: true, ..Branches::default() }
+    }
+
     /// Starts every run afresh.
     pub fn without_forks() -> Branches {
         Branches { is_faithful: Some(false), ..Branches::default() }
@@ -67,7 +81,35 @@ impl Branches {
     /// Later runs branch off this run before `at`, or at the branch time of its seed. The instant is moved into the chaos
     /// phase. Nothing runs until a branch is needed.
     pub fn branch_off(&mut self, scenario: &Scenario, seed: u64, at: Option<Instant>) {
-        self.course = scenario.has_families().then(|| (scenario.clone(), seed, at));
+        let forks = scenario.has_families() || self.forks_model && scenario.second_cluster.is_none();
+        self.course = forks.then(|| (scenario.clone(), seed, at));
+    }
+
+    /// Lets a limb answer: a branch of the trunk that stays, and follows the runs with the same [`limb_seed`]. `None` if it
+    /// cannot, or if `answer` says so.
+    ///
+    /// The limb keeps the `answer` of the call that has started it. `options` are those of the trunk.
+    pub fn ask_limb<Q: Serialize + DeserializeOwned, T: Serialize + DeserializeOwned>(
+        &mut self,
+        seed: u64,
+        mut options: Options,
+        question: &Q,
+        answer: impl Fn(&mut Limb<'_>, Q) -> Option<T>,
+    ) -> Option<T> {
+        let is_known = self.limb.replace(limb_seed(seed)) == Some(limb_seed(seed));
+        if !is_known || self.trunk.limb().is_none() {
+            let course = self.usable_course().ok()?.clone();
+            let forked = self.trunk.fork_limb(&course, &mut options).ok()?;
+            if let Some(mut line) = forked.line() {
+                while let Some(question) = receive(&mut line) {
+                    send(&mut line, &answer(&mut Limb(self), question));
+                }
+            }
+        }
+        let mut line = self.trunk.limb()?;
+        send(&mut line, question);
+        self.has_forked = true;
+        receive(&mut line)?
     }
 
     /// The same for variants that remove or move the fault that began at `began`, or later ones.
@@ -135,15 +177,9 @@ impl Branches {
         options: &mut Options,
         answer: &mut dyn FnMut(Run) -> T,
     ) -> Result<T, String> {
-        let course = self.course.as_ref().ok_or("there is no trunk")?;
-        if scenario.explores() || course.0.explores() {
-            return Err("the faults of `explore` are not drawn".into());
-        }
-        if is_switched_to("off") {
-            return Err("TRIAL_BRANCHES is off".into());
-        }
-        if self.is_faithful == Some(false) {
-            return Err(BRANCH_DIFFERED.into());
+        let course = &self.usable_course()?.clone();
+        if scenario.explores() {
+            return Err(UNDRAWN.into());
         }
         let mut as_bytes = |run| serde_json::to_vec(&answer(run)).unwrap_or_default();
         let bytes = self.trunk.branch(course, (scenario, seed), options, &mut as_bytes)?;
@@ -151,4 +187,42 @@ impl Branches {
         // If the run itself ends its process, the fresh run shows how.
         serde_json::from_slice(&bytes).map_err(|_| "the branch ended without a result".into())
     }
+
+    fn usable_course(&self) -> Result<&Course, &'static str> {
+        match self.course.as_ref().ok_or("there is no trunk")? {
+            (scenario, ..) if scenario.explores() => Err(UNDRAWN),
+            _ if is_switched_to("off") => Err("TRIAL_BRANCHES is off"),
+            _ if self.is_faithful == Some(false) => Err(BRANCH_DIFFERED),
+            course => Ok(course),
+        }
+    }
+}
+
+/// The process that answers [`Branches::ask_limb`].
+pub struct Limb<'a>(&'a mut Branches);
+
+impl Limb<'_> {
+    /// Follows a run until this time of its scenario, and branches there. `None` if the limb has gone another way.
+    pub fn run<T: Serialize + DeserializeOwned>(
+        &mut self,
+        (scenario, seed): (&Scenario, u64),
+        time: Duration,
+        mut options: Options,
+        answer: impl FnOnce(Run) -> T,
+    ) -> Option<T> {
+        self.0.branch_off(scenario, seed, Some(self.0.trunk.instant_of(time)?));
+        let mut answer = Some(answer);
+        let mut once = |run| answer.take().expect("each process answers once")(run);
+        self.0.fork(scenario, seed, &mut options, &mut once).ok()
+    }
+}
+
+/// An error shows when the other side does not answer.
+fn send(line: &mut impl Write, message: &impl Serialize) {
+    let _ = line.write_all((serde_json::to_string(message).unwrap_or_default() + "\n").as_bytes());
+}
+
+/// The two sides take turns, so nothing follows the message.
+fn receive<T: DeserializeOwned>(line: &mut impl Read) -> Option<T> {
+    serde_json::from_str(&BufReader::new(line).lines().next()?.ok()?).ok()
 }

@@ -21,6 +21,7 @@ use super::{
     AllNodes, broker_config, calm, controller_config, processor_config, producer_config, two_clusters, work,
 };
 use crate::{
+    Options,
     check::{
         ClientInfo, ClientKind, FirstStart, JudgeSetup, Patience, RackInfo, TopicRules, TransactionInfo,
     },
@@ -40,11 +41,13 @@ pub fn setup_of(scenario: &Scenario) -> JudgeSetup {
     judge_setup(scenario, &AllNodes::of(scenario), BTreeSet::new())
 }
 
-pub(super) fn judge_setup(
-    scenario: &Scenario,
-    all_nodes: &AllNodes,
-    mut except: BTreeSet<String>,
-) -> JudgeSetup {
+/// The same for a run with these options. `None` if it has no judge.
+pub(super) fn setup_with(scenario: &Scenario, all_nodes: &AllNodes, options: &Options) -> Option<JudgeSetup> {
+    let except = options.without.iter().map(|check| (*check).to_string());
+    (!options.unjudged).then(|| judge_setup(scenario, all_nodes, except.collect()))
+}
+
+fn judge_setup(scenario: &Scenario, all_nodes: &AllNodes, mut except: BTreeSet<String>) -> JudgeSetup {
     if scenario.failover().is_some() && !scenario.is_target() {
         except.extend(two_clusters::NOT_OF_SOURCE.map(String::from));
     }

@@ -1,7 +1,13 @@
 //! Stands in for `trunk.rs` where no real process can run.
 
+use std::{io, time::Duration};
+
+use trial_model::time::Instant;
+
 use super::branches::Course;
 use crate::{Options, Run, Scenario};
+
+const NEEDS_LINUX: &str = "branches need Linux on x86-64 or arm64";
 
 #[derive(Default)]
 pub(super) struct TrunkSlot {}
@@ -14,7 +20,27 @@ impl TrunkSlot {
         _: &mut Options,
         _: &mut dyn FnMut(Run) -> Vec<u8>,
     ) -> Result<Vec<u8>, String> {
-        Err("branches need Linux on x86-64 or arm64".into())
+        Err(NEEDS_LINUX.into())
+    }
+
+    pub(super) fn fork_limb(&mut self, _: &Course, _: &mut Options) -> Result<LimbFork, String> {
+        Err(NEEDS_LINUX.into())
+    }
+
+    pub(super) fn limb(&self) -> Option<io::Empty> {
+        None
+    }
+
+    pub(super) fn instant_of(&self, _: Duration) -> Option<Instant> {
+        None
+    }
+}
+
+pub(super) enum LimbFork {}
+
+impl LimbFork {
+    pub(super) fn line(&self) -> Option<io::Empty> {
+        match *self {}
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! A branch builds the world of its own scenario, as a plain run does. `world/branching.rs` brings the plan and the
 //! observers of that world up to date, and puts them into the running one. Everything else is in [`Premises`].
+//!
+//! A limb is a branch that stays, and is the trunk of further branches.
 
 use std::{
     collections::BTreeSet,
@@ -12,15 +14,18 @@ use std::{
     time::Duration,
 };
 
-use trial_model::{config::Release, museum::Museum};
+use trial_model::{config::Release, museum::Museum, time::Instant};
 pub use trial_programs::on_one_cpu;
-use trial_programs::{Branch, Forked};
+use trial_programs::{Branch, Forked, RunningBranch};
 
-use super::{branches::Course, build, hosting, put_reported_first, report, resolved, variant_seed};
+use super::{
+    AllNodes, branches::Course, build, hosting, judging, put_reported_first, report, resolved, variant_seed,
+};
 use crate::{
     Engine, Options, Run, Scenario,
+    check::Judge,
     cpu::ThreadClock,
-    family::{branch_time, trunk_seed},
+    family::branch_time,
     guests::{Inputs, stages},
     panics,
     run::Progress,
@@ -47,6 +52,7 @@ struct Premises {
     without: BTreeSet<&'static str>,
     unjudged: bool,
     stop_at_first: bool,
+    timeline: bool,
     clients_wait: Duration,
 }
 
@@ -54,10 +60,11 @@ impl Premises {
     fn of(scenario: &Scenario, seed: u64, options: &Options) -> Premises {
         let mut rest = Scenario { faults: Vec::new(), seed: None, about: None, ..scenario.clone() };
         (rest.phases.chaos, rest.phases.settle) = (Span::default(), Span::default());
-        let is_prepared = branch_time(seed).is_some() && variant_seed(scenario, seed).is_none();
+        let is_prepared = !scenario.has_real_processes()
+            || branch_time(seed).is_some() && variant_seed(scenario, seed).is_none();
         Premises {
             scenario: rest,
-            trunk_seed: trunk_seed(seed),
+            trunk_seed: scenario.first_seed(seed),
             preparations: (!is_prepared)
                 .then(|| (scenario.has_power_loss(), scenario.kafka.is_some() && scenario.has_disk_faults())),
             releases: scenario.installed_kafkas().into_keys().collect(),
@@ -65,8 +72,16 @@ impl Premises {
             without: options.without.clone(),
             unjudged: options.unjudged,
             stop_at_first: options.stop_at_first,
+            timeline: options.timeline,
             clients_wait: options.clients_wait,
         }
+    }
+
+    /// The options of a trunk, which has no readers and no end.
+    fn options(&self) -> Options {
+        let Premises { museum, unjudged, stop_at_first, timeline, clients_wait, .. } = *self;
+        let without = self.without.clone();
+        Options { museum, without, unjudged, stop_at_first, timeline, clients_wait, ..Options::default() }
     }
 }
 
@@ -74,11 +89,37 @@ impl Premises {
 #[derive(Default)]
 pub(super) struct TrunkSlot {
     trunk: Option<Trunk>,
-    /// Why the last trunk was given up. Another one with these premises would fare no better.
-    failure: Option<(Premises, String)>,
+    /// Why the last trunk was given up.
+    failure: Option<TrunkFailure>,
+    /// Whether this process is a limb. It has its trunk from the fork, and starts no other.
+    is_limb: bool,
+}
+
+/// Another trunk with these premises would fare no better.
+struct TrunkFailure {
+    premises: Premises,
+    /// `None` if it has failed before any course could differ.
+    course: Option<Course>,
+    why: String,
+}
+
+/// The two results of [`TrunkSlot::fork_limb`].
+pub(super) enum LimbFork {
+    Trunk,
+    /// In the new process, with its line to the trunk. Dropping the value ends the process.
+    Limb(Branch),
+}
+
+impl LimbFork {
+    /// In the limb, the line on which it gets requests.
+    pub(super) fn line(&self) -> Option<&UnixStream> {
+        if let LimbFork::Limb(branch) = self { Some(&branch.line) } else { None }
+    }
 }
 
 struct Trunk {
+    /// Its only branch, while that is a limb.
+    limb: Option<RunningBranch>,
     /// Must be gone before the machines run or end.
     snapshot: Option<trial_programs::Trunk>,
     world: World,
@@ -102,37 +143,74 @@ impl TrunkSlot {
     ) -> Result<Vec<u8>, String> {
         let keeps_more = options.scribe.is_some()
             || options.keep_files.is_some()
-            || options.readers.iter().any(|it| it.capture().is_some());
+            || options.acted && scenario.kafka.is_none()
+            || options.readers.iter().any(|it| it.capture().is_some() || !scenario.has_real_processes());
         if keeps_more || options.engine != Engine::Direct {
             return Err("the run is recorded from its start".into());
         }
-        let Options { museum, unjudged, stop_at_first, clients_wait, .. } = *options;
-        let without = options.without.clone();
-        let mut of_trunk =
-            Options { museum, without, unjudged, stop_at_first, clients_wait, ..Options::default() };
-        let course = (resolved(&course.0, course.1, &mut of_trunk), course.1, course.2);
         let scenario = resolved(scenario, seed, options);
-        let premises = Premises::of(&scenario, seed, options);
+        self.at_fork(course, Premises::of(&scenario, seed, options), options, |trunk, options| {
+            let own = trunk.own_world(&scenario, seed, options)?;
+            Ok(trunk.fork(own, (&scenario, seed), options, answer))
+        })
+    }
+
+    /// Starts a limb at the end of the course, and returns in both processes. The next branch of the trunk ends the limb.
+    pub(super) fn fork_limb(&mut self, course: &Course, options: &mut Options) -> Result<LimbFork, String> {
+        let premises = Premises::of(&resolved(&course.0, course.1, options), course.1, options);
+        let forked = self.at_fork(course, premises, options, |trunk, _| Ok(trunk.fork_limb()))?;
+        self.is_limb |= forked.line().is_some();
+        Ok(forked)
+    }
+
+    /// The line to the limb, while there is one.
+    pub(super) fn limb(&self) -> Option<&UnixStream> {
+        Some(&self.trunk.as_ref()?.limb.as_ref()?.line)
+    }
+
+    /// The instant of a time of the scenario, in a trunk whose stack is ready.
+    pub(super) fn instant_of(&self, time: Duration) -> Option<Instant> {
+        self.trunk.as_ref()?.world.instant_of(time)
+    }
+
+    /// Brings a trunk to the end of the course, and calls `fork` there. Its outer error is one of the branch. The inner one
+    /// ends the trunk.
+    fn at_fork<T>(
+        &mut self,
+        course: &Course,
+        premises: Premises,
+        options: &mut Options,
+        fork: impl FnOnce(&mut Trunk, &mut Options) -> Result<io::Result<T>, &'static str>,
+    ) -> Result<T, String> {
+        let mut of_trunk = premises.options();
+        let course = (resolved(&course.0, course.1, &mut of_trunk), course.1, course.2);
         if premises != Premises::of(&course.0, course.1, &of_trunk) {
             return Err("the run has another seed, cluster or workload than the trunk".into());
         }
-        if let Some((_, why)) = self.failure.as_ref().filter(|it| it.0 == premises) {
-            return Err(why.clone());
+        let repeats =
+            |it: &&TrunkFailure| it.premises == premises && it.course.as_ref().is_none_or(|it| *it == course);
+        if let Some(failure) = self.failure.as_ref().filter(repeats) {
+            return Err(failure.why.clone());
         }
-        self.trunk.take_if(|it| it.premises != premises || !it.follow(&course, &of_trunk));
+        self.trunk.take_if(|it| {
+            it.premises != premises || it.end_limb().is_err() || !it.follow(&course, &of_trunk)
+        });
+        if self.is_limb && self.trunk.is_none() {
+            return Err("the limb has left the course of the run".into());
+        }
         let trunk = self.trunk.get_or_insert_with(|| Trunk::new(course, premises.clone(), of_trunk));
         let result = match trunk.advance(options) {
-            Ok(()) => {
-                let own = trunk.own_world(&scenario, seed, options)?;
-                trunk.fork(own, (&scenario, seed), options, answer)
-            }
+            Ok(()) => fork(trunk, options)?,
             Err(error) => Err(error),
         };
-        let goes_on = result.is_ok() || trunk.goes_on(options);
-        result.map_err(|error| {
-            (self.trunk, self.failure) = (None, goes_on.then(|| (premises, error.to_string())));
-            error.to_string()
-        })
+        let error = match result {
+            Ok(forked) => return Ok(forked),
+            Err(error) => error.to_string(),
+        };
+        let course = trunk.course.2.is_some().then(|| trunk.course.clone());
+        self.failure = trunk.goes_on(options).then(|| TrunkFailure { premises, course, why: error.clone() });
+        self.trunk = None;
+        Err(error)
     }
 }
 
@@ -144,7 +222,8 @@ impl Trunk {
         let mut world = build(&course.0, course.1, &mut options, &names);
         let inputs = hosting::populate(&mut world, &course.0, course.1, &options);
         world.become_trunk();
-        Trunk { snapshot: None, world, inputs, nodes: Nodes::default(), names, premises, course, callback }
+        let nodes = Nodes::default();
+        Trunk { limb: None, snapshot: None, world, inputs, nodes, names, premises, course, callback }
     }
 
     /// Changes to another course. Returns false if the trunk has already left it, or has gone too far.
@@ -157,13 +236,43 @@ impl Trunk {
             return false;
         }
         let Ok(own) = self.own_world(scenario, *seed, options) else { return false };
-        self.world.take_future(own, scenario, trunk_seed(*seed));
         self.course.clone_from(course);
-        true
+        self.take_future(own, (scenario, *seed), &mut self.premises.options()).is_some()
+    }
+
+    /// Goes on as the run of `own`, with the readers of `options`. Returns a world that is no longer needed, or `None` if a
+    /// plain run would have ended by now.
+    fn take_future(
+        &mut self,
+        own: World,
+        (scenario, seed): (&Scenario, u64),
+        options: &mut Options,
+    ) -> Option<World> {
+        self.world.take_future(own, scenario, scenario.first_seed(seed));
+        options.threads = false;
+        let mut observed = build(scenario, seed, options, &SharedNames::default());
+        if let Some(setup) = judging::setup_with(scenario, &AllNodes::of(scenario), options)
+            && let Some(judge) = self.world.judge::<Judge>().filter(|it| it.shares_past_with(&setup))
+        {
+            judge.take_future(setup);
+            observed.dismiss_judge();
+        }
+        self.world.take_observers(&mut observed).then_some(observed)
     }
 
     /// The world of a run without its observers, if the run is the same as the trunk so far.
-    fn own_world(&self, scenario: &Scenario, seed: u64, options: &Options) -> Result<World, &'static str> {
+    fn own_world(
+        &mut self,
+        scenario: &Scenario,
+        seed: u64,
+        options: &Options,
+    ) -> Result<World, &'static str> {
+        if !self.world.has_history()
+            && let Some(setup) = judging::setup_with(scenario, &AllNodes::of(scenario), options)
+            && self.world.judge::<Judge>().is_some_and(|it| !it.shares_past_with(&setup))
+        {
+            return Err("the checks allow other times than in the trunk");
+        }
         let Options { until, reseed, .. } = *options;
         let mut bare = Options { until, reseed, unjudged: true, ..Options::default() };
         let mut own = build(scenario, seed, &mut bare, &SharedNames::default());
@@ -199,26 +308,50 @@ impl Trunk {
         options: &mut Options,
         answer: &mut dyn FnMut(Run) -> Vec<u8>,
     ) -> io::Result<Vec<u8>> {
-        let mut snapshot = match self.snapshot.take() {
-            Some(snapshot) => snapshot,
-            None => trial_programs::Trunk::new(&mut stages(&mut self.world))?,
-        };
-        let forked = snapshot.fork(&mut stages(&mut self.world))?;
-        match forked {
+        match self.fork_process()? {
             Forked::Branch(branch) => {
-                self.world.take_future(own, scenario, trunk_seed(seed));
-                if let Some(run) = self.run_branch(&branch, scenario, seed, options) {
+                if let Some(run) = self.run_branch(&branch, own, (scenario, seed), options) {
                     let _ = (&branch.line).write_all(&answer(run));
                 }
                 branch.exit()
             }
             Forked::Trunk(branch) => {
                 let bytes = self.await_answer(&branch.line, options);
-                snapshot.join(branch)?;
-                self.snapshot = Some(snapshot);
-                bytes
+                self.join(branch).and(bytes)
             }
         }
+    }
+
+    fn fork_limb(&mut self) -> io::Result<LimbFork> {
+        Ok(match self.fork_process()? {
+            Forked::Branch(branch) => LimbFork::Limb(branch),
+            Forked::Trunk(branch) => {
+                self.limb = Some(branch);
+                LimbFork::Trunk
+            }
+        })
+    }
+
+    fn end_limb(&mut self) -> io::Result<()> {
+        self.limb.take().map_or(Ok(()), |limb| self.join(limb))
+    }
+
+    fn fork_process(&mut self) -> io::Result<Forked> {
+        let mut snapshot = match self.snapshot.take() {
+            Some(snapshot) => snapshot,
+            None => trial_programs::Trunk::new(&mut stages(&mut self.world))?,
+        };
+        let forked = snapshot.fork(&mut stages(&mut self.world))?;
+        self.snapshot = matches!(forked, Forked::Trunk(_)).then_some(snapshot);
+        Ok(forked)
+    }
+
+    fn join(&mut self, branch: RunningBranch) -> io::Result<()> {
+        self.snapshot
+            .as_mut()
+            .expect("a trunk keeps its snapshot while it has a branch")
+            .join(branch)
+            .map(drop)
     }
 
     /// A branch has only a copy of the callback, and does not see ctrl-c. So the trunk tells it when to stop.
@@ -240,8 +373,8 @@ impl Trunk {
     fn run_branch(
         &mut self,
         branch: &Branch,
-        scenario: &Scenario,
-        seed: u64,
+        own: World,
+        (scenario, seed): (&Scenario, u64),
         options: &mut Options,
     ) -> Option<Run> {
         let began = ThreadClock::start();
@@ -253,11 +386,9 @@ impl Trunk {
             let is_stopped = stop.is_finished();
             callback.as_mut().is_none_or(|it| it(at)) && !is_stopped
         }));
-        let mut world = build(scenario, seed, options, &SharedNames::default());
-        std::mem::swap(&mut world, &mut self.world);
-        if !world.take_observers(&mut self.world) {
-            return None;
-        }
+        let spare = self.take_future(own, (scenario, seed), options)?;
+        let mut world = std::mem::replace(&mut self.world, spare);
+        world.become_leaf();
         let panic = panics::catch(|| self.nodes.run(&mut world));
         let outcome = hosting::finish(world, &self.inputs, panic.is_none());
         let panic = panic.filter(|_| !options.without.contains("no_panics"));

@@ -1,6 +1,6 @@
 //! Collects steps until there are enough to show them to the observers at once.
 
-use std::{any::Any, ops::Range};
+use std::{any::Any, ops::Range, sync::Arc};
 
 use trial_model::{
     event::{Event, RecordTag},
@@ -11,7 +11,7 @@ use trial_model::{
 use crate::{InputKind, Step};
 
 /// A message to the observer from a watch or from guests. The world only carries it.
-pub type Aside = Box<dyn Any + Send>;
+pub type Aside = Arc<dyn Any + Send + Sync>;
 
 /// A batch is shown when its steps and events together reach this number.
 ///
@@ -20,7 +20,7 @@ pub type Aside = Box<dyn Any + Send>;
 const FULL: usize = 1_024;
 
 /// The steps of some instants, ordered by time, then by node, then by the node's own order.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Batch {
     steps: Vec<BatchedStep>,
     /// The events of all steps. Each step has a range of them.
@@ -38,6 +38,7 @@ pub struct Batch {
 }
 
 /// A step with events. An instant in which no node reported an event has a single entry without events.
+#[derive(Clone)]
 struct BatchedStep {
     at: Instant,
     node: NodeId,
@@ -121,14 +122,6 @@ impl Batch {
         }
         self.earlier = taken.earlier + taken.events.len();
         taken
-    }
-
-    /// The same batch without spare memory.
-    #[must_use]
-    pub fn compacted(mut self) -> Batch {
-        self.steps.shrink_to_fit();
-        self.events.shrink_to_fit();
-        self
     }
 
     /// Empties the batch and keeps its memory.

@@ -143,6 +143,11 @@ impl Recorder {
         self.redactor.secrets.clone()
     }
 
+    /// Whether any reader was added.
+    pub fn has_readers(&self) -> bool {
+        !self.readers.is_empty()
+    }
+
     /// Adds a reader.
     pub fn add(&mut self, reader: Box<dyn Reader>) {
         self.readers.push(reader);

@@ -1,19 +1,49 @@
 //! Lets a running world, the trunk, go on as the run of another scenario that has been the same so far.
 //!
-//! The trunk records what its plan and its observers are given. Those of the other scenario get the same afterwards. So
-//! triggers have their counts, and the judge has the premises of the faults that follow.
+//! The trunk records what its plan is given. The plan of the other scenario gets the same afterwards, so its triggers have
+//! their counts. The judge goes on with the trunk. Only readers, or a judge with other premises, must see the past again.
+
+use std::{any::Any, time::Duration};
 
 use trial_model::time::Instant;
 use trial_scenario::Scenario;
+use trial_trace::observer::Observer;
 
-use super::{Observing, World};
+use super::{Observers, World};
 use crate::Progress;
 
 impl World {
-    /// Must be called before the first instant.
+    /// Must be called before the first instant, in a world whose observers are on its thread. A trunk with real processes
+    /// keeps all that they see. The model is cheaper to run again.
     pub fn become_trunk(&mut self) {
-        self.observing = Observing::Postponed(Vec::new());
+        self.observers().history = (!self.guests.is_empty()).then(Vec::new);
         self.director.record_inputs();
+    }
+
+    /// The world will not be forked again.
+    pub fn become_leaf(&mut self) {
+        // Freeing it would copy the pages that the trunk has, too.
+        std::mem::forget(self.observers().history.take());
+        self.director.forget_inputs();
+    }
+
+    /// The instant of a time of the scenario. `None` while the stack starts.
+    pub fn instant_of(&self, time: Duration) -> Option<Instant> {
+        Some(self.director.stack_ready()? + time)
+    }
+
+    /// Whether [`World::take_observers`] can show the past to new observers.
+    pub fn has_history(&mut self) -> bool {
+        self.observers().history.is_some()
+    }
+
+    /// The judge of a trunk, if it has this type.
+    pub fn judge<O: Observer>(&mut self) -> Option<&mut O> {
+        (self.observers().judge.as_deref_mut()? as &mut dyn Any).downcast_mut()
+    }
+
+    fn observers(&mut self) -> &mut Observers {
+        self.observing.here().expect("a trunk and its branches observe on their own thread")
     }
 
     /// Closes the current instant. Returns whether the trunk must stop: the next one is not before `stop`, or without that
@@ -62,11 +92,24 @@ impl World {
         self.all_guests().for_each(|it| it.take_future(scenario, trunk_seed, delay));
     }
 
-    /// Takes the observers of a new world, and shows them the run so far. Returns false if they would have ended it.
+    /// Takes the readers of a new world, and its judge if it has one, and shows them the run so far. Returns false if they
+    /// would have ended it.
     pub fn take_observers(&mut self, own: &mut World) -> bool {
-        std::mem::swap(&mut self.observing, &mut own.observing);
-        own.observing.show_to(&mut self.observing);
-        self.director.forget_inputs();
+        let (new, former) = (own.observers(), self.observers());
+        if new.judge.is_some() || new.recorder.has_readers() {
+            new.catch_up(former.history.as_deref().unwrap_or_default());
+            std::mem::swap(&mut former.recorder, &mut new.recorder);
+        }
+        if new.judge.is_some() {
+            // A judge shares the names with its observers.
+            std::mem::swap(&mut former.judge, &mut new.judge);
+            std::mem::swap(&mut former.names, &mut new.names);
+        }
         !(self.director.stops_at_first() && self.has_violation())
+    }
+
+    /// Leaves the judge of a new world out of [`World::take_observers`].
+    pub fn dismiss_judge(&mut self) {
+        self.observers().judge = None;
     }
 }

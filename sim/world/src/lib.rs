@@ -609,7 +609,7 @@ impl World {
         if self.batch.is_full() || stops_at_first {
             self.show_batch();
         }
-        if stops_at_first && !matches!(self.observing, Observing::Postponed(_)) {
+        if stops_at_first {
             self.ended |= self.has_violation();
         }
     }

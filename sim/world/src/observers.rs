@@ -25,11 +25,26 @@ pub struct Observers {
     pub judge: Option<Box<dyn Observer>>,
     /// The names of nodes and topics as of the batch that is shown. The checks share them.
     pub names: SharedNames,
+    /// All that they have seen, in a trunk that keeps it for the observers of its branches.
+    pub history: Option<Vec<Observation>>,
 }
 
 impl Observers {
+    /// Shows them what other observers have seen, in the same batches.
+    pub(crate) fn catch_up(&mut self, history: &[Observation]) {
+        for observation in history {
+            match observation {
+                Observation::Steps(batch) => self.see(&mut batch.clone()),
+                Observation::World(at, event) => self.world(*at, event),
+            }
+        }
+    }
+
     /// Shows a batch to each observer in turn.
     fn see(&mut self, batch: &mut Batch) {
+        if let Some(history) = &mut self.history {
+            history.push(Observation::Steps(batch.clone()));
+        }
         let mut names = self.names.get();
         batch.named.iter().for_each(|event| names.learn(event));
         batch.since(0).for_each(|step| self.recorder.step(step, &names));
@@ -42,6 +57,9 @@ impl Observers {
     }
 
     fn world(&mut self, at: Instant, event: &WorldEvent) {
+        if let Some(history) = &mut self.history {
+            history.push(Observation::World(at, event.clone()));
+        }
         if let Some(judge) = &mut self.judge {
             judge.hear(at, event);
         }
@@ -66,11 +84,9 @@ pub enum Observing {
     SameThread(Box<Observers>, Batch),
     /// On a thread of their own, some batches behind the simulation.
     OwnThread(ObserverThread),
-    /// In a trunk, which has no observers: each branch shows this to its own. A question panics, which ends the trunk.
-    Postponed(Vec<Observation>),
 }
 
-/// What observers have yet to see.
+/// What observers have seen.
 pub enum Observation {
     Steps(Batch),
     World(Instant, WorldEvent),
@@ -108,20 +124,14 @@ impl Observing {
                 let taken = batch.take(thread.seen.try_recv().unwrap_or_default());
                 thread.order(Order::See(taken));
             }
-            Observing::Postponed(all) => {
-                all.push(Observation::Steps(batch.take(Batch::default()).compacted()))
-            }
         }
     }
 
-    /// Shows all that was postponed to `other`, in the same batches.
-    pub(crate) fn show_to(&mut self, other: &mut Observing) {
-        let Observing::Postponed(all) = self else { return };
-        for observation in all.drain(..) {
-            match observation {
-                Observation::Steps(mut batch) => other.see(&mut batch),
-                Observation::World(at, event) => other.world(at, event),
-            }
+    /// The observers, unless they have a thread of their own.
+    pub(crate) fn here(&mut self) -> Option<&mut Observers> {
+        match self {
+            Observing::SameThread(observers, _) => Some(observers),
+            Observing::OwnThread(_) => None,
         }
     }
 
@@ -130,7 +140,6 @@ impl Observing {
         match self {
             Observing::SameThread(observers, _) => observers.world(at, &event),
             Observing::OwnThread(thread) => thread.order(Order::World(at, event)),
-            Observing::Postponed(all) => all.push(Observation::World(at, event)),
         }
     }
 
@@ -138,7 +147,6 @@ impl Observing {
     pub fn ask<T: Send + 'static>(&mut self, question: impl FnOnce(&Observers) -> T + Send + 'static) -> T {
         match self {
             Observing::SameThread(observers, _) => question(observers),
-            Observing::Postponed(_) => panic!("a trunk has no observers to ask"),
             Observing::OwnThread(thread) => {
                 let (answer, answered) = channel();
                 thread.order(Order::Answer(Box::new(move |observers| {
@@ -153,7 +161,6 @@ impl Observing {
     pub fn end(self) -> (Observers, Duration) {
         match self {
             Observing::SameThread(observers, _) => (*observers, Duration::ZERO),
-            Observing::Postponed(_) => unreachable!("only the branches of a trunk finish"),
             Observing::OwnThread(ObserverThread { orders, thread, .. }) => {
                 drop(orders);
                 let thread = thread.expect("observers that panicked have ended the run");

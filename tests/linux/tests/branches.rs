@@ -112,6 +112,33 @@ fn each_case_goes_on_in_a_branch_and_in_its_trunk() {
     assert!(counts["same"] * 10 >= counts.values().sum::<usize>() * 9, "too many fall back: {counts:?}");
 }
 
+/// The middle of a run is a branch, and its end a branch of that. Both then repeat the end themselves.
+#[test]
+fn a_branch_can_be_a_trunk() {
+    let (_alone, before) = (ALONE.lock(), children());
+    for (file, case) in selected("branches/") {
+        let (plain, mut bench) = (turns(&mut started(&file, &case)), started(&file, &case));
+        let third = plain.len() / 3;
+        let skip = |bench: &mut Bench| (0..third).for_each(|_| drop(turn(bench)));
+        let twice_and_itself = |bench: &mut Bench| {
+            skip(bench);
+            let mut limb = Trunk::new(&mut stages(bench)).unwrap();
+            let ends = [(); 2].map(|()| in_branch(&mut limb, bench, turns).unwrap()).concat();
+            drop(limb);
+            [ends, turns(bench)].concat()
+        };
+        skip(&mut bench);
+        let mut trunk = Trunk::new(&mut stages(&mut bench)).unwrap();
+        for _ in 0..2 {
+            let ends = in_branch(&mut trunk, &mut bench, twice_and_itself).unwrap();
+            assert_eq!(ends, [&plain[2 * third..]; 3].concat(), "{case}");
+        }
+        drop(trunk);
+        assert_eq!(turns(&mut bench), plain[third..], "{case}");
+    }
+    assert_eq!(children(), before);
+}
+
 fn resting(case: &str) -> Bench {
     let mut bench = started("branches", case);
     bench.run_until(SECOND / 2);

@@ -25,7 +25,7 @@ use super::{
 use crate::{
     campaign::{
         corpus_dir,
-        desk::ExaminedFailure,
+        examine::ExaminedFailure,
         known,
         plan::Plan,
         pool,

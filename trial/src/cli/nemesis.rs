@@ -32,6 +32,7 @@ pub fn put(scenario: &mut Scenario, name: &str) -> Result<(), String> {
         except: Vec::new(),
         longest: None,
         between: [part(1), part(9)],
+        rounds: None,
         every: millis(every / 10, every, every * 10),
         lasts: millis(100, 1_500, 6_000),
         at_most,

@@ -8,6 +8,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use super::children::depth;
+
 pub const PAGE: u64 = 4096;
 const CHUNK: usize = 1 << 16;
 const MOST_BYTES: u64 = 2 << 30;
@@ -15,6 +17,10 @@ const MOST_BYTES: u64 = 2 << 30;
 pub struct Backup {
     /// It is removed with the trunk.
     pub directory: PathBuf,
+    /// The directory that has the backups of all trunks of the run.
+    pub all: PathBuf,
+    /// See [`depth`].
+    pub depth: u32,
     file: File,
     size: u64,
 }
@@ -35,9 +41,18 @@ pub fn holes(extents: &[Extent], whole: Range<u64>) -> impl Iterator<Item = Rang
 
 impl Backup {
     pub fn new(root: &Path) -> io::Result<Backup> {
-        let directory = root.join("trunk");
-        fs::create_dir(&directory)?;
-        Ok(Backup { file: File::create_new(directory.join("contents"))?, directory, size: 0 })
+        let all = root.join("trunks");
+        let directory = all.join(depth().to_string());
+        // A trunk that is a branch itself is killed, and removes nothing.
+        let _ = fs::remove_dir_all(&directory);
+        fs::create_dir_all(&directory)?;
+        Ok(Backup {
+            file: File::create_new(directory.join("contents"))?,
+            directory,
+            all,
+            depth: depth(),
+            size: 0,
+        })
     }
 
     pub fn save(&mut self, from: &File, range: Range<u64>) -> io::Result<Extent> {
@@ -75,8 +90,8 @@ impl Backup {
 
 impl Drop for Backup {
     fn drop(&mut self) {
-        if !super::children::is_branch() {
-            let _ = fs::remove_dir_all(&self.directory);
+        if self.depth == depth() {
+            let _ = fs::remove_dir_all(if self.depth == 0 { &self.all } else { &self.directory });
         }
     }
 }

@@ -1,7 +1,8 @@
 //! The real processes of a branch: the fork of the simulator, and the reaping of its children.
 //!
 //! The copies of the trunk's programs, and all that they fork, are children of the trunk. So the branch tells a thread of
-//! the trunk of each process that starts or ends. That thread also ends those which outlive the branch.
+//! the trunk of each process that starts or ends. That thread also ends those which outlive the branch. If the trunk is a
+//! branch itself, the thread passes all of this on, because the copies are then children of the first trunk.
 
 #![allow(unsafe_code, reason = "neither std nor rustix has `fork`, `_exit` and `wait4`")]
 
@@ -9,7 +10,10 @@ use std::{
     collections::BTreeSet,
     io::{self, Read, Write},
     os::unix::net::UnixStream,
-    sync::{Mutex, OnceLock, PoisonError},
+    sync::{
+        Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU32, Ordering},
+    },
     thread::{self, JoinHandle},
     time::Duration,
 };
@@ -23,7 +27,8 @@ use super::{Branch, Forked, RunningBranch};
 use crate::process::Process;
 
 /// In a branch, the line to the trunk's thread. It carries the id of a new process, or the negated id of a killed one.
-static REAPER: OnceLock<Mutex<UnixStream>> = OnceLock::new();
+static REAPER: Mutex<Option<UnixStream>> = Mutex::new(None);
+static DEPTH: AtomicU32 = AtomicU32::new(0);
 
 /// That of the real kernel, and so of all programs.
 pub fn page_size() -> u64 {
@@ -31,8 +36,14 @@ pub fn page_size() -> u64 {
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as u64 }
 }
 
-pub fn is_branch() -> bool {
-    REAPER.get().is_some()
+/// How many forks lie between this process and the first trunk.
+pub fn depth() -> u32 {
+    DEPTH.load(Ordering::Relaxed)
+}
+
+/// Only branches lock it. In the first trunk, another thread could hold it during a fork.
+fn reaper() -> Option<MutexGuard<'static, Option<UnixStream>>> {
+    (depth() > 0).then(|| REAPER.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 pub fn note_start(id: Pid) {
@@ -46,7 +57,7 @@ pub fn await_end(id: Pid) {
 }
 
 fn tell_reaper(number: i32) {
-    if let Some(mut line) = REAPER.get().map(|it| it.lock().unwrap_or_else(PoisonError::into_inner))
+    if let Some(Some(line)) = reaper().as_deref_mut()
         && line.write_all(&number.to_ne_bytes()).and_then(|()| line.read_exact(&mut [0])).is_err()
     {
         exit();
@@ -69,9 +80,11 @@ pub(super) fn fork<'a>(processes: impl Iterator<Item = &'a mut Process>) -> io::
         // Ctrl-C in a terminal is for the trunk.
         let _ = rustix::process::setpgid(None, None);
         processes.for_each(|it| it.owner = Some(getpid()));
-        REAPER.get_or_init(|| Mutex::new(ids.1));
+        DEPTH.fetch_add(1, Ordering::Relaxed);
+        *reaper().expect("this is a branch") = Some(ids.1);
         return Ok(Forked::Branch(Branch { line: results.1, _exit: ExitOnDrop }));
     };
+    note_start(branch);
     let processes: Vec<_> = processes.collect();
     let living = processes.iter().map(|it| it.real_id()).collect();
     let reaper = thread::Builder::new().spawn(move || serve(branch, ids.0, living));
@@ -83,10 +96,17 @@ pub(super) fn fork<'a>(processes: impl Iterator<Item = &'a mut Process>) -> io::
 /// Reaps processes until all of the branch's are gone. Returns their CPU time.
 fn serve(branch: Pid, mut line: UnixStream, mut living: BTreeSet<i32>) -> Duration {
     let (mut time, mut number) = (Duration::ZERO, [0; 4]);
-    let end = |id: i32| Pid::from_raw(id).map_or(Duration::ZERO, kill_and_reap);
+    let end = |id: i32| {
+        let time = Pid::from_raw(id).map_or(Duration::ZERO, kill_and_reap);
+        tell_reaper(-id);
+        time
+    };
     while line.read_exact(&mut number).is_ok() {
         match i32::from_ne_bytes(number) {
-            id @ 0.. => _ = living.insert(id),
+            id @ 0.. => {
+                living.insert(id);
+                tell_reaper(id);
+            }
             negated => time += living.take(&-negated).map_or(Duration::ZERO, end),
         }
         let _ = line.write_all(&[0]);
@@ -106,7 +126,9 @@ impl Children {
     pub fn end(&mut self) -> Duration {
         let Some((branch, reaper)) = self.0.take() else { return Duration::ZERO };
         let _ = kill_process(branch, Signal::KILL);
-        reaper.join().unwrap_or_default() + reap(branch)
+        let time = reaper.join().unwrap_or_default() + reap(branch);
+        tell_reaper(-branch.as_raw_pid());
+        time
     }
 }
 

@@ -149,12 +149,14 @@ impl Descriptions {
         Ok(())
     }
 
-    /// Paths of the open files that no directory has.
-    pub fn unnamed_files(&self) -> impl Iterator<Item = &Path> {
-        self.all
-            .iter()
-            .filter(|it| it.kind == Kind::File && it.metadata.nlink() == 0)
-            .map(|it| it.path.as_path())
+    /// Paths of the open files that have lost their name. The backup of an earlier trunk may still have a link to one of `root`.
+    pub fn unnamed_files(&self, root: &Path) -> impl Iterator<Item = &Path> {
+        let is_unlinked = move |path: PathBuf| {
+            path.starts_with(root) && path.as_os_str().as_encoded_bytes().ends_with(b" (deleted)")
+        };
+        let has_no_name =
+            move |it: &&Description| it.metadata.nlink() == 0 || it.path.read_link().is_ok_and(is_unlinked);
+        self.all.iter().filter(|it| it.kind == Kind::File).filter(has_no_name).map(|it| it.path.as_path())
     }
 
     /// Forks the processes. The copies get new descriptions, and take over the record locks.

@@ -1,7 +1,7 @@
 //! Restores the real files of a run, with their names and inodes.
 //!
-//! A hard link keeps each inode. A saved file gets the mtime 0, which no program sees. So any later write shows, however
-//! coarse the file system's clock is.
+//! A hard link keeps each inode. A saved file gets an mtime in 1970, which no program sees. So any later write shows, however
+//! coarse the file system's clock is. A trunk that is a branch uses another second, so its own trunk restores those files, too.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +9,7 @@ use std::{
     io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    time::UNIX_EPOCH,
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use rustix::fs::{SealFlags, fcntl_get_seals};
@@ -57,6 +57,10 @@ fn walk(
     Ok(())
 }
 
+fn mark_of(backup: &Backup) -> SystemTime {
+    UNIX_EPOCH + Duration::from_secs(backup.depth.into())
+}
+
 fn inode_of_file(metadata: &Metadata) -> Option<RealInode> {
     (!metadata.is_dir()).then(|| real_inode(metadata))
 }
@@ -68,7 +72,7 @@ impl SavedFiles {
         backup: &mut Backup,
     ) -> io::Result<SavedFiles> {
         let mut it = SavedFiles { root: root.into(), ..SavedFiles::default() };
-        walk(root, &backup.directory.clone(), |path, metadata| {
+        walk(root, &backup.all.clone(), |path, metadata| {
             it.names.insert(path.into(), inode_of_file(metadata));
             if let Some(inode) = inode_of_file(metadata).filter(|inode| !it.has(*inode)) {
                 let link = backup.directory.join(it.files.len().to_string());
@@ -79,7 +83,7 @@ impl SavedFiles {
         })?;
         for path in unnamed {
             let metadata = path.metadata()?;
-            if it.mapped.insert(real_inode(&metadata)) {
+            if it.mapped.insert(real_inode(&metadata)) && !it.has(real_inode(&metadata)) {
                 it.files.insert(real_inode(&metadata), SavedFile::new(path.into(), metadata, backup)?);
             }
         }
@@ -97,14 +101,14 @@ impl SavedFiles {
     /// Returns the files that may have had another content.
     pub fn restore(&self, backup: &Backup) -> io::Result<BTreeSet<RealInode>> {
         let (mut changed, mut found) = (self.mapped.clone(), BTreeSet::new());
-        walk(&self.root, &backup.directory, |path, metadata| {
+        walk(&self.root, &backup.all, |path, metadata| {
             let Some((path, inode)) =
                 self.names.get_key_value(path).filter(|it| *it.1 == inode_of_file(metadata))
             else {
                 return if metadata.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }
                     .and(Ok(false));
             };
-            changed.extend(inode.filter(|_| metadata.mtime() != 0));
+            changed.extend(inode.filter(|_| metadata.mtime() != i64::from(backup.depth)));
             found.insert(path.as_os_str());
             Ok(true)
         })?;
@@ -127,7 +131,7 @@ impl SavedFile {
                 .map(|it| backup.save(&file, it))
                 .collect::<io::Result<_>>()?;
             it.seals = fcntl_get_seals(&file).ok();
-            file.set_modified(UNIX_EPOCH)?;
+            file.set_modified(mark_of(backup))?;
         }
         Ok(it)
     }
@@ -143,6 +147,6 @@ impl SavedFile {
         }
         holes(&self.extents, 0..size).flat_map(|it| extents(&file, it)).try_for_each(|it| zero(&file, it))?;
         self.extents.iter().try_for_each(|it| backup.restore(&file, it))?;
-        file.set_modified(UNIX_EPOCH)
+        file.set_modified(mark_of(backup))
     }
 }

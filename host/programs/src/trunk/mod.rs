@@ -2,7 +2,7 @@
 //!
 //! `fork` copies private memory. The branch gets a new open file description for each one of the trunk. Files and shared
 //! memory keep their paths and inodes: the branch changes them in place, and they are restored afterwards. So a trunk has
-//! one branch at a time.
+//! one branch at a time. A branch can be the trunk of further branches.
 //!
 //! - `children`: the real processes of a branch.
 //! - `orders`: what a process does for the simulator.
@@ -78,9 +78,6 @@ impl Trunk {
     /// Saves what a branch can change. Call it between two turns. An error says what cannot be copied, and the run can
     /// go on.
     pub fn new(stages: &mut [StageMachines<'_>]) -> io::Result<Trunk> {
-        if children::is_branch() {
-            return Err(unsupported("the run is a branch itself"));
-        }
         Ok(Trunk {
             stages: stages.iter_mut().map(SavedStage::new).collect::<io::Result<_>>()?,
             is_intact: true,
@@ -169,7 +166,8 @@ impl SavedStage {
         let mut guests = guests.collect::<io::Result<Vec<_>>>()?;
         let descriptions = Descriptions::of(&mut guests, stage.files.inotify_eventfds().map(|it| &*it))?;
         let mut backup = Backup::new(&stage.root)?;
-        let unnamed = descriptions.unnamed_files().chain(machines.iter().flat_map(|it| it.segment_paths()));
+        let unnamed =
+            descriptions.unnamed_files(&stage.root).chain(machines.iter().flat_map(|it| it.segment_paths()));
         let mut files = SavedFiles::new(&stage.root, unnamed, &mut backup)?;
         let memory = SavedMemory::new(&mut guests, &mut files, &mut backup)?;
         Ok(SavedStage { guests, descriptions, backup, files, memory })

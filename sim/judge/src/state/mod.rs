@@ -149,6 +149,11 @@ impl Cluster {
         }
     }
 
+    /// See [`Judge::take_future`](crate::Judge::take_future).
+    pub(crate) fn take_future(&mut self, setup: &JudgeSetup) {
+        self.setup.clone_from(setup);
+    }
+
     /// All brokers, by id.
     pub fn brokers(&self) -> impl Iterator<Item = (NodeId, &Broker)> {
         self.setup.brokers.iter().filter_map(|id| Some((*id, self.broker(*id)?)))

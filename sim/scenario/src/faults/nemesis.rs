@@ -27,6 +27,10 @@ pub struct Nemesis {
     pub longest: Option<Span>,
     /// Earliest and latest time at which faults begin, such as `["1s", "14s"]`.
     pub between: [Span; 2],
+    /// With programs, a campaign repeats `between` up to this many times in a run, from 1 to 16. The chaos phase and the load
+    /// last as much longer. Default: as many as the load allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rounds: Option<u32>,
     /// Time from one fault to the next, such as `"2s"` or `{ "mean": "2s" }`.
     #[serde(default = "no_time", skip_serializing_if = "is_no_time")]
     pub every: Spread,

@@ -133,6 +133,9 @@ pub struct Program {
     /// How many CPUs it sees, from 1 to 64. Its threads still run one at a time. Default: 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpus: Option<u32>,
+    /// Whether Trial gives its JVMs options that make them start faster. Your own options win. Default: true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tune_jvm: Option<bool>,
 }
 
 impl Program {

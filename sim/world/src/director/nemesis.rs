@@ -11,10 +11,13 @@ use trial_model::{
 };
 use trial_scenario::{
     Scenario,
+    family::{branch_time, count_from},
     file::{
         Action, BetweenNodes, Crash, Cut, DamageFile, DelayMessages, DiskErrorKind, DropMessages, FailDisk,
-        Fault, Keep, KeepRule, Length, LossyLink, NemesisKind, OnNode, ShiftClock, SlowLink, SlowNode, When,
+        Fault, Keep, KeepRule, Length, LossyLink, Nemesis, NemesisKind, OnNode, ShiftClock, SlowLink,
+        SlowNode, When,
     },
+    rounds::seeds_of_rounds,
     values::{Api, Chance, NodeKind, Selector, Shift, Span, Spread},
 };
 
@@ -27,44 +30,27 @@ use crate::latency::Latency;
 /// of clients, of a single link or of some messages.
 pub fn draw(scenario: &Scenario, seed: u64) -> Vec<Fault> {
     let Some(nemesis) = &scenario.nemesis else { return Vec::new() };
-    let mut rng = Rng::named(scenario.cluster_seed(seed), "nemesis");
-    let spread = |s: Spread| Latency::new(s.min.0, s.mean.0, s.max.0);
-    let (every, lasts) = (spread(nemesis.every), spread(nemesis.lasts));
-    let kinds: Vec<(NemesisKind, u32)> = nemesis
-        .weights
-        .iter()
-        .filter(|_| nemesis.swarm.is_none_or(|chance| rng.chance(chance.0)))
-        .map(|(kind, weight)| (*kind, *weight))
-        .collect();
-    let total: u64 = kinds.iter().map(|(_, weight)| u64::from(*weight)).sum();
-    let mut drawing = NemesisDraw { scenario, keep: nemesis.keep, harmed: Vec::new(), damaged: None, rng };
-    let mut faults: Vec<Fault> = Vec::new();
-    let mut at = nemesis.between[0].0;
-    if total == 0 {
-        return faults;
+    let of_round = |seed| Rng::named(scenario.cluster_seed(seed), "nemesis");
+    let mut drawing =
+        NemesisDraw { scenario, keep: nemesis.keep, harmed: Vec::new(), damaged: None, rng: of_round(seed) };
+    let mut faults = Vec::new();
+    for (nth, round_seed) in (0..).zip(seeds_of_rounds(scenario, seed)) {
+        let (first, delay) = (faults.len(), length_of_round(nemesis) * nth);
+        drawing.rng = of_round(round_seed);
+        drawing.add_round(nemesis, delay, &mut faults);
+        count_from(&mut faults[first..], branch_time(seed).map(|time| time + delay));
     }
-    loop {
-        at += every.draw(&mut drawing.rng).max(Duration::from_millis(1));
-        if at >= nemesis.between[1].0 {
-            break;
-        }
-        let at = round(at);
-        let ends = at + round(lasts.draw(&mut drawing.rng)).max(Duration::from_millis(1));
-        let kind = pick(&kinds, drawing.rng.below(total));
-        drawing.harmed.retain(|(_, until)| *until > at);
-        let running =
-            drawing.harmed.iter().map(|(_, until)| *until).collect::<std::collections::BTreeSet<_>>();
-        if running.len() >= nemesis.at_most as usize {
-            continue;
-        }
-        if let Some(act) = drawing.act(kind, ends) {
-            let lasts = (act.about().length != Length::AtOnce).then_some(Span(ends - at));
-            let when = ambush::moment(scenario, &mut drawing.rng, &act).unwrap_or(When::at(Span(at)));
-            faults.push(Fault { id: format!("n{}", faults.len() + 1), when, act, lasts, times: None });
-        }
-    }
-    trial_scenario::family::count_from_branch(&mut faults, seed);
     faults
+}
+
+fn length_of_round(nemesis: &Nemesis) -> Duration {
+    nemesis.between[1].0.saturating_sub(nemesis.between[0].0)
+}
+
+/// How long the rounds last that a run shares with its limb.
+pub fn shared_time(scenario: &Scenario, seed: u64) -> Duration {
+    let shared = seeds_of_rounds(scenario, seed).count() as u32 - 1;
+    scenario.nemesis.as_ref().map_or(Duration::ZERO, length_of_round) * shared
 }
 
 /// Rounds down to whole milliseconds, which are easier to read in a saved scenario.
@@ -117,6 +103,43 @@ struct NemesisDraw<'a> {
 }
 
 impl NemesisDraw<'_> {
+    /// Adds the faults of one pass through `between`, which begins so much later.
+    fn add_round(&mut self, nemesis: &Nemesis, delay: Duration, faults: &mut Vec<Fault>) {
+        let spread = |s: Spread| Latency::new(s.min.0, s.mean.0, s.max.0);
+        let (every, lasts) = (spread(nemesis.every), spread(nemesis.lasts));
+        let kinds: Vec<(NemesisKind, u32)> = nemesis
+            .weights
+            .iter()
+            .filter(|_| nemesis.swarm.is_none_or(|chance| self.rng.chance(chance.0)))
+            .map(|(kind, weight)| (*kind, *weight))
+            .collect();
+        let total: u64 = kinds.iter().map(|(_, weight)| u64::from(*weight)).sum();
+        let mut at = nemesis.between[0].0 + delay;
+        if total == 0 {
+            return;
+        }
+        loop {
+            at += every.draw(&mut self.rng).max(Duration::from_millis(1));
+            if at >= nemesis.between[1].0 + delay {
+                break;
+            }
+            let at = round(at);
+            let ends = at + round(lasts.draw(&mut self.rng)).max(Duration::from_millis(1));
+            let kind = pick(&kinds, self.rng.below(total));
+            self.harmed.retain(|(_, until)| *until > at);
+            let running =
+                self.harmed.iter().map(|(_, until)| *until).collect::<std::collections::BTreeSet<_>>();
+            if running.len() >= nemesis.at_most as usize {
+                continue;
+            }
+            if let Some(act) = self.act(kind, ends) {
+                let lasts = (act.about().length != Length::AtOnce).then_some(Span(ends - at));
+                let when = ambush::moment(self.scenario, &mut self.rng, &act).unwrap_or(When::at(Span(at)));
+                faults.push(Fault { id: format!("n{}", faults.len() + 1), when, act, lasts, times: None });
+            }
+        }
+    }
+
     /// A fault of this kind, which ends at `ends`. `None` if `keep` allows no more victims.
     fn act(&mut self, kind: NemesisKind, ends: Duration) -> Option<Action> {
         if let Some(act) = self.on_program(kind) {
@@ -334,8 +357,9 @@ pub fn written_out(scenario: &Scenario, seed: u64) -> Scenario {
     if scenario.explores() {
         return scenario.clone();
     }
-    let drawn = draw(scenario, seed);
+    let (drawn, shared) = (draw(scenario, seed), shared_time(scenario, seed));
     let mut scenario = scenario.with_drawn_times(seed);
+    scenario.phases.chaos.0 += shared;
     scenario.nemesis = None;
     let taken: BTreeMap<String, ()> = scenario.faults.iter().map(|fault| (fault.id.clone(), ())).collect();
     scenario.faults.extend(drawn.into_iter().map(|mut fault| {

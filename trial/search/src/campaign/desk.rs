@@ -1,45 +1,26 @@
-//! Runs scenarios in worker processes. Confirms each failure in a fresh process and on both engines, and shrinks it.
+//! Runs the scenarios of a campaign in worker processes.
 
-use std::{borrow::BorrowMut, collections::BTreeMap, sync::Mutex, time::Duration};
-
-use std::path::Path;
+use std::{borrow::BorrowMut, collections::BTreeMap, time::Duration};
 
 use trial_sim::{
     family,
     simulate::branches::{BRANCH_DIFFERED, RunStart},
 };
 
-use crate::{
-    campaign::failures::{list::kind_in, occurs},
-    explain::is_requirement,
-    report::repository::path_in_repository,
-};
-
 use super::{
     causes::KnownCauses,
-    plan::Plan,
+    failures::list::kind_in,
+    lengths::KnownLengths,
     pool::{WorkerCommand, WorkerDeath, WorkerReply, WorkerSlot},
-    totals::CampaignTotals,
-    wire::{Explanation, JudgeEngine, WorkerRequest, WorkerResponse},
+    wire::{BranchRequest, Explanation, JudgeEngine, WorkerRequest, WorkerResponse},
 };
 use crate::{
-    campaign::failures::list::Standing,
-    report::{
-        Summary,
-        campaign::{Bucket, ShrinkResult},
-        failure,
-        words::{clock, counted},
-    },
-    saved::findings::{CampaignDir, text},
-    scenario::{
-        Scenario,
-        values::{CheckName, Seed},
-    },
+    report::Summary,
+    scenario::{Scenario, values::Seed},
     search::{
-        fuzz::{Campaign, Failure, FinishedRun, FoundFailure, Proposal},
-        shrink::mend::count_faults,
+        explore::planner::own_round_begins,
+        fuzz::{Campaign, Failure, FinishedRun, Proposal},
     },
-    shown::ShowPath,
 };
 
 /// Runs scenarios of a campaign. All threads of the campaign share it.
@@ -59,18 +40,10 @@ pub struct RunExecutor<'a> {
     pub files: BTreeMap<String, (String, String)>,
     /// The causes of the failures so far.
     pub causes: KnownCauses,
+    /// Which runs fail only because they are long.
+    pub lengths: KnownLengths,
     /// When the campaign began.
     pub began: std::time::SystemTime,
-}
-
-/// A kind of failure after it was confirmed and shrunk.
-pub struct ExaminedFailure {
-    /// Its entry in the summary.
-    pub bucket: Bucket,
-    /// The scenario that reproduces it.
-    pub repro: Scenario,
-    /// Why the repro could not be saved. `None` if it was saved.
-    pub unsaved: Option<String>,
 }
 
 impl RunExecutor<'_> {
@@ -80,7 +53,7 @@ impl RunExecutor<'_> {
     }
 
     /// Whether this is a random cluster on Kafka. Its run is costly, so a kind of failure is repeated only once, at the end.
-    fn is_costly(&self, scenario: &Scenario) -> bool {
+    pub(super) fn is_costly(&self, scenario: &Scenario) -> bool {
         self.campaign.scenarios.is_empty() && scenario.kafka.is_some()
     }
 
@@ -99,7 +72,7 @@ impl RunExecutor<'_> {
         let mut forks = true;
         move |proposal| {
             let worker: &mut WorkerSlot = slot.borrow_mut();
-            let Some((mut tried, findings)) = self.try_confirmed(worker, proposal, &mut forks)? else {
+            let Some((mut tried, findings)) = self.try_within_length(worker, proposal, &mut forks)? else {
                 return Ok(None);
             };
             if let Some(worker_without_canary) = &mut worker_without_canary
@@ -126,7 +99,7 @@ impl RunExecutor<'_> {
 
     /// Like `try_one`, as a branch if the seed is of a family. A failing branch, or the first of programs, is replayed without a
     /// fork, and the replay counts. If the two differ, `forks` becomes false.
-    fn try_confirmed(
+    pub(super) fn try_confirmed(
         &self,
         worker: &mut WorkerSlot,
         proposal: &Proposal,
@@ -135,11 +108,11 @@ impl RunExecutor<'_> {
         if !proposal.scenario.has_real_processes() {
             return self.try_one(worker, proposal);
         }
-        let given = self.campaign.scenarios.iter().find(|it| it.name == proposal.scenario.name);
         let why_fresh = match family::branch_time(proposal.seed) {
             Some(_) if proposal.by == "corpus" => Some("runs of the corpus have their own starts"),
             Some(_) => (!*forks).then_some(BRANCH_DIFFERED),
-            None => given
+            None => self
+                .given(proposal)
                 .and_then(|it| family::shared_start(it).err())
                 .or(Some("some runs test the start itself")),
         };
@@ -177,6 +150,11 @@ impl RunExecutor<'_> {
         Ok(Some(tried))
     }
 
+    /// The user's scenario from which a run was drawn.
+    pub(super) fn given(&self, proposal: &Proposal) -> Option<&Scenario> {
+        self.campaign.scenarios.iter().find(|it| it.name == proposal.scenario.name)
+    }
+
     /// Finds the cause of a run that failed a check.
     fn name_cause(&self, worker: &mut WorkerSlot, tried: &mut FinishedRun, findings: &str) {
         let obvious = tried.cause.take();
@@ -212,15 +190,15 @@ impl RunExecutor<'_> {
             return None;
         }
         let ask = WorkerRequest::Explain(Box::new(scenario.clone()), seed);
-        match worker.ask(&ask, self.limit(), self.keeps_waiting) {
+        match worker.ask(&ask, self.limit(seed), self.keeps_waiting) {
             WorkerReply::Response(WorkerResponse::Explained(found)) => found,
             _ => None,
         }
     }
 
     /// How long to wait for the response to a run. The worker should notice its own time limit earlier.
-    fn limit(&self) -> Duration {
-        let run = self.campaign.limits.run;
+    pub(super) fn limit(&self, seed: Seed) -> Duration {
+        let run = self.campaign.limits.of_run(seed.0);
         run + (run / 10).max(Duration::from_millis(500))
     }
 
@@ -234,17 +212,22 @@ impl RunExecutor<'_> {
         self.request_run(worker, proposal, false)
     }
 
-    fn request_run(
+    pub(super) fn request_run(
         &self,
         worker: &mut WorkerSlot,
         proposal: &Proposal,
         as_branch: bool,
     ) -> Result<Option<(FinishedRun, String)>, String> {
         let began = std::time::Instant::now();
-        let request = if as_branch { WorkerRequest::Branch } else { WorkerRequest::Try };
-        let ask =
-            request(Box::new(Scenario::clone(&proposal.scenario)), Seed(proposal.seed), proposal.watched);
-        let failure = match worker.ask(&ask, self.limit(), self.keeps_waiting) {
+        let (scenario, seed, watched) =
+            (Box::new(Scenario::clone(&proposal.scenario)), Seed(proposal.seed), proposal.watched);
+        let ask = if as_branch {
+            let leaves_limb = self.given(proposal).and_then(|given| own_round_begins(given, seed.0));
+            WorkerRequest::Branch(BranchRequest { scenario, seed, watched, leaves_limb })
+        } else {
+            WorkerRequest::Try(scenario, seed, watched)
+        };
+        let failure = match worker.ask(&ask, self.limit(seed), self.keeps_waiting) {
             WorkerReply::Response(WorkerResponse::Tried(outcome)) => {
                 // Traces and explanations are about the first cluster. So a drawn target that fails takes this place.
                 if outcome.is_in_second_cluster
@@ -298,7 +281,7 @@ impl RunExecutor<'_> {
     ) -> Result<(Summary, Option<String>), String> {
         match worker.ask(
             &WorkerRequest::Judge(Box::new(scenario.clone()), seed, engine),
-            self.limit(),
+            self.limit(seed),
             self.keeps_waiting,
         ) {
             WorkerReply::Response(WorkerResponse::Judged(summary, kind)) => Ok((*summary, kind)),
@@ -309,329 +292,11 @@ impl RunExecutor<'_> {
             | WorkerReply::Broken(why) => Err(why),
         }
     }
-
-    /// Confirms and shrinks each kind of failure, in parallel. `on_examined` is called after each of them.
-    pub fn examine(
-        &self,
-        findings: &CampaignDir,
-        found: &BTreeMap<String, FoundFailure>,
-        seen: &CampaignTotals,
-        plan: &Plan,
-        on_examined: &(dyn Fn(&Bucket) + Sync),
-    ) -> Vec<ExaminedFailure> {
-        let waiting = Mutex::new(found.iter());
-        let done = Mutex::new(Vec::new());
-        std::thread::scope(|scope| {
-            for _ in 0..self.campaign.jobs.max(1).min(found.len()) {
-                scope.spawn(|| {
-                    loop {
-                        let next = waiting.lock().map(|mut all| all.next());
-                        let Ok(Some((kind, found))) = next else { return };
-                        let it = self.examine_one(findings, kind, found, seen, plan);
-                        on_examined(&it.bucket);
-                        if let Ok(mut done) = done.lock() {
-                            done.push(it);
-                        }
-                    }
-                });
-            }
-        });
-        done.into_inner().unwrap_or_default()
-    }
-
-    /// The entry of a kind of failure in the summary, before it is confirmed and shrunk.
-    pub fn entry(&self, kind: &str, found: &FoundFailure, seen: &CampaignTotals, plan: &Plan) -> Bucket {
-        let best = &found.best;
-        let name = best.scenario.name.clone();
-        let noticed = seen.noticed.get(kind).cloned().unwrap_or_default();
-        Bucket {
-            kind: kind.into(),
-            headline: found.failure.headline().into(),
-            times: seen.times.get(kind).cloned().unwrap_or_default(),
-            index: best.index,
-            seed: Seed(best.seed),
-            file: self.file(&name, found.failure.check()),
-            scenario: name,
-            faults: best.faults(),
-            shrunk: None,
-            confirmed: false,
-            parts: Vec::new(),
-            new: plan.is_new(kind, &noticed),
-            back: match plan.standing(kind, &noticed) {
-                Standing::Back(known) => Some(known.name.clone()),
-                _ => None,
-            },
-            repro: format!("{}/repro.json", crate::report::campaign::below(kind)),
-            report: plain_report(found),
-            check: found.failure.check().into(),
-            noticed: noticed.into_iter().collect(),
-            focus: None,
-            messages: seen.messages.get(kind).cloned().unwrap_or_default(),
-            behind: found.behind.iter().cloned().collect(),
-        }
-    }
-
-    fn examine_one(
-        &self,
-        findings: &CampaignDir,
-        kind: &str,
-        found: &FoundFailure,
-        seen: &CampaignTotals,
-        plan: &Plan,
-    ) -> ExaminedFailure {
-        let best = &found.best;
-        let mut repro = findings.repro(self.campaign, best, &found.failure, kind);
-        let file = self.files.get(&repro.name).filter(|_| is_requirement(found.failure.check()));
-        let of = file.and_then(|(file, _)| {
-            path_in_repository(Path::new(file)).or_else(|| Path::new(file).is_file().then(|| file.clone()))
-        });
-        repro.origin.get_or_insert_default().of.clone_from(&of);
-        let mut bucket = self.entry(kind, found, seen, plan);
-        // In a fresh process earlier runs cannot influence the result.
-        let mut worker = self.worker();
-        match &found.failure {
-            Failure::Broken { .. } => {
-                let signature = found.failure.kind();
-                let mut shown = self.confirm(&mut worker, &mut bucket, &repro, (&signature, &best.digest));
-                if bucket.confirmed
-                    && bucket.counts()
-                    && !self.shrink.is_zero()
-                    // The shrinker cannot switch checks off.
-                    && self.campaign.without.is_empty()
-                    && (self.keeps_waiting)()
-                    && let Some((kept, summary)) = self.shrink(&mut worker, &mut bucket, &repro, &signature)
-                {
-                    let mut kept = kept;
-                    let origin = kept.origin.get_or_insert_default();
-                    (origin.cause, origin.of) = (Some(kind.into()), of);
-                    // The original run is saved, too.
-                    let _ = findings.keep(kind, "found.json", &text(&repro));
-                    (repro, shown) = (kept, Some(summary));
-                }
-                if let Some(summary) = &shown {
-                    repro.origin.get_or_insert_default().failures.clone_from(&summary.programs.names);
-                    repro.origin.get_or_insert_default().files =
-                        crate::report::files::hashes(&repro, &summary.files_read);
-                }
-                if let Some(summary) = shown {
-                    self.report(&mut worker, &mut bucket, summary, &repro, findings);
-                    repro.origin.get_or_insert_default().focus =
-                        bucket.focus.as_ref().and_then(|it| it.for_origin());
-                }
-            }
-            Failure::Differs(second) => {
-                bucket.parts = vec![("first".into(), best.digest.clone()), ("then".into(), second.clone())];
-            }
-            _ => {
-                let proposal = Proposal {
-                    index: best.index,
-                    nth: 0,
-                    by: "",
-                    seed: best.seed,
-                    scenario: best.scenario.clone(),
-                    watched: false,
-                };
-                let tried = self.try_one(&mut worker, &proposal).ok().flatten();
-                bucket.confirmed = tried.and_then(|(it, _)| it.failure).is_some_and(|it| it.kind() == kind);
-            }
-        }
-        if !bucket.parts.is_empty() && repro.starts_commands() {
-            let files = self
-                .judge(&mut worker, &repro, bucket.seed, JudgeEngine::Direct)
-                .map(|it| it.0.files_read)
-                .unwrap_or_default();
-            let cause = match crate::report::files::written_since(&repro, &files, self.began) {
-                Some(file) => format!("{} has changed", file.shown()),
-                None => crate::report::machine::likely_cause().into(),
-            };
-            bucket.report += &format!("  likely cause of the two traces: {cause}\n");
-        }
-        if !self.campaign.scenarios.is_empty() {
-            let times = bucket.times.get(&bucket.scenario).copied().unwrap_or(0);
-            let runs = seen.scenarios.get(&bucket.scenario).map_or(0, |it| it.0);
-            let origin = repro.origin.get_or_insert_default();
-            origin.strength = origin.strength.or(occurs::strength_in_campaign(times, runs));
-        }
-        let kept = findings.keep(kind, "repro.json", &text(&repro));
-        if kept.is_err() {
-            bucket.repro.clear();
-        }
-        ExaminedFailure { bucket, repro, unsaved: kept.err() }
-    }
-
-    /// Writes the bucket's report about a run, with the wrong decision if it is found in time. The bucket's headline
-    /// then describes the same run.
-    fn report(
-        &self,
-        worker: &mut WorkerSlot,
-        bucket: &mut Bucket,
-        mut summary: Summary,
-        scenario: &Scenario,
-        findings: &CampaignDir,
-    ) {
-        let Some(broken) = summary.main_violation(&scenario.expect) else { return };
-        bucket.headline.clone_from(&broken.headline);
-        // Without an answer in time, the report does not name the wrong decision.
-        if scenario.starts_commands() {
-            let ask = WorkerRequest::Report(
-                Box::new(scenario.clone()),
-                summary.seed,
-                findings.bucket(&bucket.kind).into(),
-            );
-            if let WorkerReply::Response(WorkerResponse::Judged(whole, _)) =
-                worker.ask(&ask, self.limit() * 3, self.keeps_waiting)
-                && whole.digest == summary.digest
-            {
-                summary = *whole;
-                bucket.focus.clone_from(&summary.programs.focus);
-            }
-        } else if let Some(explained) = self.explain(worker, scenario, summary.seed)
-            && explained.check == broken.check
-        {
-            (summary.decision, summary.record) = (explained.decision, explained.record);
-        }
-        let without: Vec<CheckName> = self.campaign.without.iter().map(|check| CheckName(check)).collect();
-        let next = bucket.next_steps("trial", bucket.place(), &without);
-        bucket.report = failure::report_with(&summary, scenario, &next);
-        if let Some(cut) = &bucket.shrunk {
-            bucket.report = with_shrinking(&bucket.report, bucket.faults, cut);
-        }
-    }
-
-    /// The file of a scenario and the line that names the check. If no line names it, the first line.
-    fn file(&self, scenario: &str, check: &str) -> Option<(String, usize)> {
-        let (file, text) = self.files.get(scenario)?;
-        let at = text.find(&format!("\"{check}\"")).unwrap_or(0);
-        Some((file.clone(), text[..at].matches('\n').count() + 1))
-    }
-
-    /// Repeats the run in a fresh process and on the other engine, and compares the traces. Returns the summary of the
-    /// run in the fresh process.
-    fn confirm(
-        &self,
-        worker: &mut WorkerSlot,
-        bucket: &mut Bucket,
-        repro: &Scenario,
-        (signature, digest): (&str, &str),
-    ) -> Option<Summary> {
-        let (first, kind) = self.judge(worker, repro, bucket.seed, JudgeEngine::Direct).ok()?;
-        bucket.confirmed = kind.as_deref() == Some(signature);
-        let fresh = match crate::report::files::written_since(repro, &first.files_read, self.began) {
-            Some(file) => format!("in a fresh process, after {} has changed", file.shown()),
-            None => "in a fresh process".into(),
-        };
-        let mut digests = vec![("in the campaign", digest.to_string()), (&fresh, first.digest.clone())];
-        if (self.keeps_waiting)() && !self.is_costly(repro) {
-            match self.judge(worker, repro, bucket.seed, JudgeEngine::Tasks) {
-                Ok((summary, _)) => digests.push(("as tasks", summary.digest)),
-                Err(_) => bucket.confirmed = false,
-            }
-        }
-        if digests.iter().any(|(_, other)| other != digest) {
-            bucket.confirmed = false;
-            bucket.parts = digests.into_iter().map(|(place, digest)| (place.into(), digest)).collect();
-        }
-        Some(first)
-    }
-
-    /// Shrinks the scenario. Returns the result and the summary of its run. `None` if that is impossible, or if the
-    /// result fails in another way.
-    fn shrink(
-        &self,
-        worker: &mut WorkerSlot,
-        bucket: &mut Bucket,
-        repro: &Scenario,
-        signature: &str,
-    ) -> Option<(Scenario, Summary)> {
-        let millis = u64::try_from(self.shrink.as_millis()).unwrap_or(u64::MAX);
-        // The first and the last run are not part of the time for shrinking.
-        let limit = self.shrink + self.limit() * 2;
-        let ask = WorkerRequest::Shrink(Box::new(repro.clone()), millis);
-        let WorkerReply::Response(WorkerResponse::Shrunk(cut)) = worker.ask(&ask, limit, self.keeps_waiting)
-        else {
-            return None;
-        };
-        let seed = cut.scenario.seed.unwrap_or(bucket.seed);
-        let (summary, kind) =
-            self.judge(&mut self.worker(), &cut.scenario, seed, JudgeEngine::Direct).ok()?;
-        // A smaller run may fail the same check for another reason.
-        let mut has_cause = || match self.explain(worker, &cut.scenario, seed) {
-            Some(explained) => {
-                self.kind_of(&explained.check, &explained.cause, repro) == bucket.kind
-                    || bucket.kind == signature
-            }
-            None => bucket.kind == signature,
-        };
-        if kind.as_deref() != Some(signature) || !has_cause() {
-            return None;
-        }
-        bucket.shrunk = Some(ShrinkResult {
-            faults: count_faults(&cut.scenario),
-            runs: cut.runs,
-            took_ms: cut.took_ms,
-            strength: cut.strength,
-            cut_short: cut.cut_short,
-        });
-        Some((cut.scenario, summary))
-    }
-}
-
-/// The report of a failure that no check found, such as a crash, or that could not be repeated.
-fn plain_report(found: &FoundFailure) -> String {
-    let left = format!("FAIL  {}", found.failure.check());
-    let best = &found.best;
-    format!("{left:<50}{}  seed {:#x}\n      {}\n\n", best.scenario.name, best.seed, found.failure.headline())
-}
-
-/// Adds the result of shrinking to the report: the number of faults needed, and with how many other seeds it fails.
-fn with_shrinking(report: &str, before: usize, cut: &ShrinkResult) -> String {
-    let strength = match cut.strength {
-        (_, 0) => String::new(),
-        (fails, of) => format!("; {fails} of {of} other seeds fail"),
-    };
-    let runs = counted(usize::try_from(cut.runs).unwrap_or(usize::MAX), "run");
-    let cost = format!("{runs}, {}", clock(cut.took_ms));
-    let rewritten = |line: &str| match line.strip_prefix("  schedule  ") {
-        Some(head) => {
-            let enough = match cut.faults {
-                0 => head.to_string(),
-                // The time may have been too short to find out.
-                many if cut.cut_short && many >= before => format!("{head} (not shrunk in {cost})"),
-                1 => format!("1 fault is enough (shrunk from {before} in {cost})"),
-                many => format!("{many} faults are enough (shrunk from {before} in {cost})"),
-            };
-            format!("  schedule  {enough}{strength}\n")
-        }
-        None => format!("{line}\n"),
-    };
-    report.lines().map(rewritten).collect()
 }
 
 fn unexpected(answer: &WorkerResponse) -> String {
     match answer {
         WorkerResponse::Refused(why) => why.clone(),
         _ => "a worker process sent the response to another request".into(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_report_contains_the_result_of_shrinking() {
-        let cut = ShrinkResult { faults: 2, runs: 138, took_ms: 6_200, strength: (50, 50), cut_short: false };
-        let text = with_shrinking("FAIL  it\n\n  schedule  2 faults\n      at 1s  pause\n", 41, &cut);
-        let schedule = "2 faults are enough (shrunk from 41 in 138 runs, 6.2s); 50 of 50 other seeds fail";
-        assert_eq!(text, format!("FAIL  it\n\n  schedule  {schedule}\n      at 1s  pause\n"));
-        let cut =
-            ShrinkResult { faults: 1, runs: 12_345, took_ms: 61_000, strength: (3, 50), cut_short: true };
-        let text = with_shrinking("  schedule  1 fault\n", 1_000, &cut);
-        let schedule = "1 fault is enough (shrunk from 1000 in 12,345 runs, 1m01s); 3 of 50 other seeds fail";
-        assert_eq!(text, format!("  schedule  {schedule}\n"));
-        assert!(text.trim_end().len() <= 100, "{text}");
-        let cut = ShrinkResult { faults: 44, runs: 4, took_ms: 3_000, strength: (0, 0), cut_short: true };
-        let text = with_shrinking("  schedule  44 faults\n", 44, &cut);
-        assert_eq!(text, "  schedule  44 faults (not shrunk in 4 runs, 3.0s)\n");
     }
 }

@@ -6,6 +6,8 @@ pub mod pool;
 pub mod wire;
 pub mod standstill;
 pub mod desk;
+pub mod examine;
+mod lengths;
 pub(crate) mod first_run;
 pub mod runs;
 pub mod baseline;

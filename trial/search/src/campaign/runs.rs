@@ -33,7 +33,7 @@ const DRAFT_EVERY: Duration = Duration::from_secs(30);
 
 /// What a campaign reports while it runs.
 pub enum CampaignEvent<'a> {
-    /// A text about the first run of a scenario with programs.
+    /// A text about a run without faults of a scenario with programs.
     FirstRun(&'a str),
     /// What the corpus has kept, or why it could not be saved.
     Corpus(Result<String, String>),
@@ -96,6 +96,7 @@ pub fn run(
     };
     let mut count = |tried: &FinishedRun, found: &BTreeMap<String, FoundFailure>| {
         seen.add(tried);
+        executor.lengths.take_notes().iter().for_each(|note| report(CampaignEvent::FirstRun(note)));
         if let Some(kind) = tried.kind() {
             let is_first = found.get(&kind).is_some_and(|found| found.times == 1);
             if is_first {
@@ -197,6 +198,7 @@ pub fn search_canary(
         keeps_waiting,
         files: BTreeMap::new(),
         causes: KnownCauses::default(),
+        lengths: Default::default(),
         began: std::time::SystemTime::now(),
     };
     let new_runner = || {

@@ -10,7 +10,8 @@ use trial_library::exit::Exit;
 use super::{
     bugs,
     causes::KnownCauses,
-    desk::{ExaminedFailure, RunExecutor},
+    desk::RunExecutor,
+    examine::ExaminedFailure,
     first_run,
     plan::Plan,
     regressions::{self, PastFailure},
@@ -54,6 +55,7 @@ impl<'a> Stages<'a> {
             keeps_waiting: &goes_on,
             files: plan.files.clone(),
             causes: KnownCauses::default(),
+            lengths: Default::default(),
             began: SystemTime::now(),
         };
         for scenario in &plan.campaign.scenarios {

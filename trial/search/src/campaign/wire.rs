@@ -24,7 +24,7 @@ pub enum WorkerRequest {
     /// Run a scenario of the campaign.
     Try(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, Watched),
     /// The same as a branch of the trunk of its seed, if that is possible.
-    Branch(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, Watched),
+    Branch(BranchRequest),
     /// Run a scenario on the given engine, and return its whole summary.
     Judge(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, JudgeEngine),
     /// Run a scenario with programs as `trial run` does, and write their logs into this bucket.
@@ -33,6 +33,20 @@ pub enum WorkerRequest {
     Explain(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed),
     /// Shrink a failing scenario, within this many milliseconds.
     Shrink(#[serde(deserialize_with = "scenario")] Box<Scenario>, u64),
+}
+
+/// A run that is to be a branch.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct BranchRequest {
+    /// Its scenario, with all faults.
+    #[serde(deserialize_with = "scenario")]
+    pub scenario: Box<Scenario>,
+    /// Its seed.
+    pub seed: Seed,
+    /// Whether it records its coverage.
+    pub watched: Watched,
+    /// The time of the scenario at which it leaves its limb, if it has one.
+    pub leaves_limb: Option<Duration>,
 }
 
 /// True if the run records its coverage.

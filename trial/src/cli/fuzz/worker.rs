@@ -13,13 +13,15 @@ use trial_library::{conversation::TroublesReader, saved::logs::LogWriter, single
 use trial_model::museum::Museum;
 use trial_sim::{
     run::{Engine, Options, Scheduling},
-    simulate::branches::{Branches, on_one_cpu},
+    simulate::branches::{Branches, RunStart, on_one_cpu},
     trunk_seed,
 };
 
 use super::{
     standstill::Watchdog,
-    wire::{Explanation, JudgeEngine, RunOutcome, ShrunkScenario, WorkerRequest, WorkerResponse},
+    wire::{
+        BranchRequest, Explanation, JudgeEngine, RunOutcome, ShrunkScenario, WorkerRequest, WorkerResponse,
+    },
 };
 use crate::search::planned;
 use crate::{
@@ -122,24 +124,42 @@ fn respond(campaign: &Campaign, branches: &mut Branches, ask: WorkerRequest) -> 
             let (tried, findings) = campaign.try_with_findings(&proposal);
             WorkerResponse::Tried(Box::new(RunOutcome::of(&tried, &findings)))
         }
-        WorkerRequest::Branch(scenario, Seed(seed), watched) => {
-            let scenario = planned(&scenario, seed).into_owned();
-            branches.branch_off(&Scenario { faults: Vec::new(), ..scenario.clone() }, trunk_seed(seed), None);
-            let proposal =
-                Proposal { index: 0, nth: 0, by: "", seed, scenario: Arc::from(scenario), watched };
-            let (options, finish) = campaign.prepare_run(&proposal);
-            let (mut outcome, start) = branches.run(&proposal.scenario, seed, options, |run| {
-                let (tried, findings) = finish(run);
-                RunOutcome::of(&tried, &findings)
-            });
-            outcome.start = Some(start);
-            WorkerResponse::Tried(Box::new(outcome))
-        }
+        WorkerRequest::Branch(ask) => WorkerResponse::Tried(Box::new(branch(campaign, branches, &ask))),
         WorkerRequest::Judge(scenario, seed, engine) => judge(campaign, &scenario, seed, engine),
         WorkerRequest::Report(scenario, seed, bucket) => report(campaign, &scenario, seed, bucket.as_ref()),
         WorkerRequest::Explain(scenario, seed) => explain(campaign, *scenario, seed),
         WorkerRequest::Shrink(scenario, time) => shrink_scenario(&scenario, time),
     }
+}
+
+/// Runs a branch of its limb, or else of its family's trunk.
+fn branch(campaign: &Campaign, branches: &mut Branches, ask: &BranchRequest) -> RunOutcome {
+    let proposal_of = |ask: &BranchRequest| {
+        let scenario = Arc::new(planned(&ask.scenario, ask.seed.0).into_owned());
+        Proposal { index: 0, nth: 0, by: "", seed: ask.seed.0, scenario, watched: ask.watched }
+    };
+    let outcome_of = |(tried, findings): (_, _)| RunOutcome::of(&tried, &findings);
+    let (proposal, seed) = (proposal_of(ask), ask.seed.0);
+    branches.branch_off(
+        &Scenario { faults: Vec::new(), ..Scenario::clone(&proposal.scenario) },
+        trunk_seed(seed),
+        None,
+    );
+    let of_limb = ask.leaves_limb.and_then(|_| {
+        branches.ask_limb(seed, campaign.prepare_run(&proposal).0, ask, |limb, ask| {
+            let proposal = proposal_of(&ask);
+            let (options, finish) = campaign.prepare_run(&proposal);
+            limb.run((&proposal.scenario, proposal.seed), ask.leaves_limb?, options, |run| {
+                outcome_of(finish(run))
+            })
+        })
+    });
+    let (mut outcome, start) = of_limb.map(|it| (it, RunStart::Branch)).unwrap_or_else(|| {
+        let (options, finish) = campaign.prepare_run(&proposal);
+        branches.run(&proposal.scenario, seed, options, |run| outcome_of(finish(run)))
+    });
+    outcome.start = Some(start);
+    outcome
 }
 
 /// Explains a run of the campaign, with its planted bugs.

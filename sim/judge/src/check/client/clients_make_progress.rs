@@ -526,6 +526,16 @@ impl Check for ClientsMakeProgress {
         }
     }
 
+    fn take_future(&mut self, setup: &crate::setup::JudgeSetup) {
+        for application in self.applications.iter_mut().flat_map(|it| &mut it.all) {
+            let Some(plan) = setup.client(application.clients[0]).and_then(|it| it.work.as_ref()) else {
+                continue;
+            };
+            application.plan.until = plan.until + application.origin.since(Instant::ZERO);
+            application.plan.calls.until = plan.calls.until;
+        }
+    }
+
     fn tick(&mut self, scene: Scene<'_>, found: &mut Found) {
         if scene.at < self.next {
             return;

@@ -1,5 +1,6 @@
 //! Checks faults and the nemesis: do they have targets, and do they have an effect?
 
+use trial_sim::scenario::rounds::MOST_ROUNDS;
 use trial_sim::scenario::{faults::preempt::Preempt, node_sets::SetKind};
 
 use super::{Checker, Problem, servers, topology};
@@ -332,6 +333,13 @@ pub fn check_nemesis(it: &mut Checker<'_>, nemesis: &Nemesis, at: JsonLocation<'
             at.key("between"),
             "the nemesis stops before it starts",
             "expected the earlier time first",
+        );
+    }
+    if nemesis.rounds.is_some_and(|rounds| !(1..=MOST_ROUNDS).contains(&rounds)) {
+        it.report_at(
+            at.key("rounds"),
+            "a run cannot have so many rounds",
+            format!("expected 1 to {MOST_ROUNDS}"),
         );
     }
     for key in nemesis.idle_keys() {

@@ -77,7 +77,7 @@ pub fn add(schedule: &mut Schedule<'_>, possible: &[(&Theme, Vec<&ProgramUsage>)
     let own = possible.iter().filter(|it| it.1.iter().any(|it| it.name == program.name));
     let themes: Vec<ThemeName> = own.map(|it| it.0.name).collect();
     let (begins, faults) = (schedule.now, schedule.scenario.faults.len());
-    let window = schedule.nemesis.between[1].0.saturating_sub(begins);
+    let window = schedule.between[1].saturating_sub(begins);
     // Workers race only while they have work, which the faults of an opening take away.
     if themes.contains(&ThemeName::WorkerRaces) {
         schedule.theme = ThemeName::WorkerRaces;

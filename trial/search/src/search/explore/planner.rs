@@ -5,7 +5,11 @@
 
 use std::time::Duration;
 
-use trial_sim::scenario::faults::explore::Explore;
+use trial_sim::{
+    family,
+    scenario::{faults::explore::Explore, rounds::seeds_of_rounds},
+    world::director::nemesis::shared_time,
+};
 
 use super::{
     Dice, ProgramUsage, Schedule, Theme, ThemeName, Usage, distance, feed, learn, millis, openings, secs,
@@ -33,7 +37,21 @@ pub fn written_out(scenario: &Scenario, seed: u64) -> Scenario {
 
 /// The same for a known usage.
 pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
-    let Some(nemesis) = &scenario.nemesis else { return scenario.clone() };
+    plan_rounds(scenario, usage, seed).0
+}
+
+/// The time at which a run leaves its limb: when its last round begins.
+pub(crate) fn own_round_begins(scenario: &Scenario, seed: u64) -> Option<Duration> {
+    let nemesis = scenario.nemesis.as_ref().filter(|_| seeds_of_rounds(scenario, seed).count() > 1)?;
+    match nemesis.explores() {
+        true => plan_rounds(scenario, &learn::usage(scenario), seed).1,
+        false => Some(family::branch_time(seed)? + shared_time(scenario, seed)),
+    }
+}
+
+/// The scenario, and when its last round begins if it has several.
+fn plan_rounds(scenario: &Scenario, usage: &Usage, seed: u64) -> (Scenario, Option<Duration>) {
+    let Some(nemesis) = &scenario.nemesis else { return (scenario.clone(), None) };
     let possible: Vec<_> =
         THEMES.iter().filter_map(|theme| Some((theme, theme.targets(usage, scenario).ok()?))).collect();
     let mut world = scenario.with_drawn_times(seed);
@@ -53,7 +71,7 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     feed::spread(&mut world);
     feed::draw_keys(&mut world, &mut Dice::new(trunk, "explore/keys"));
     // The seeds between the families keep the short round trips, which `no_busy_retries` needs.
-    if trial_sim::family::branch_time(seed).is_some() && nemesis.explore == Some(Explore::All(true)) {
+    if family::branch_time(seed).is_some() && nemesis.explore == Some(Explore::All(true)) {
         distance::add(&mut world, usage);
     }
     world.nemesis = None;
@@ -64,6 +82,8 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     let mut schedule = Schedule {
         usage,
         nemesis,
+        between: nemesis.between.map(|it| it.0),
+        faults_of_earlier_rounds: 0,
         scenario: world,
         theme: ThemeName::Elections,
         now: begins,
@@ -73,14 +93,23 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
     // A program that is ended at a fixed time would miss the later input.
     let stretches = scenario.programs().all(|it| it.until.is_none());
     added_partitions::await_step(&mut schedule);
-    let begins = schedule.now;
-    let is_complete = stretches && usage.ended.is_none() && openings::add(&mut schedule, &possible, seed);
-    if !is_complete {
-        let throttled = possible.iter().find(|it| it.0.name == ThemeName::Quotas);
+    let (is_open_ended, mut last_round) = (stretches && usage.ended.is_none(), None);
+    let rounds: Vec<u64> = if is_open_ended { seeds_of_rounds(scenario, seed).collect() } else { vec![seed] };
+    for (nth, &seed) in rounds.iter().enumerate() {
+        if nth > 0 {
+            last_round = Some(schedule.begin_round());
+        }
+        let begins = schedule.now;
+        if is_open_ended && openings::add(&mut schedule, &possible, seed) {
+            continue;
+        }
+        // A quota needs its operator from the start, and so a trunk of its own.
+        let throttled =
+            possible.iter().find(|it| it.0.name == ThemeName::Quotas).filter(|_| rounds.len() == 1);
         if let Some((_, targets)) = throttled.filter(|_| schedule.now == begins && usage.ended.is_none()) {
             quotas::begin(targets, &mut Dice::new(seed, "explore/quotas"), &mut schedule);
         }
-        add_episodes(&mut schedule, possible, begins, stretches, seed);
+        add_episodes(&mut schedule, &possible, begins, stretches, seed);
     }
     added_partitions::announce(&mut schedule);
 
@@ -89,7 +118,7 @@ pub fn plan(scenario: &Scenario, usage: &Usage, seed: u64) -> Scenario {
         // Records that come after the last fault show whether the programs still work.
         written.phases.chaos = written.phases.chaos.max(Span(secs(ends.as_secs() + 4)));
     }
-    written
+    (written, last_round)
 }
 
 /// Gives the user's scenario what was drawn for a run of it besides faults, where it still leaves that open.
@@ -118,7 +147,7 @@ pub(crate) fn adopt_workload(scenario: &mut Scenario, written: &Scenario) {
 
 fn add_episodes(
     schedule: &mut Schedule<'_>,
-    all: Vec<(&Theme, Vec<&ProgramUsage>)>,
+    all: &[(&Theme, Vec<&ProgramUsage>)],
     begins: Duration,
     stretches: bool,
     seed: u64,
@@ -132,17 +161,20 @@ fn add_episodes(
     };
     let mut chosen: Vec<_> = (0..dice.between(2, 5)).filter_map(|_| draw_theme(&mut dice)).collect();
 
-    let ends = schedule.nemesis.between[1].0.max(begins);
+    let ends = schedule.between[1].max(begins);
     let ends = schedule.usage.ended.map_or(ends, |it| it.clamp(begins, ends)).max(begins + millis(1));
     let widest_gap = ((ends - begins) / 8).min(secs(2)).as_millis() as u64;
-    let most_stretch =
-        if stretches && schedule.usage.ended.is_none() { STRETCH.max(ends) } else { Duration::ZERO };
+    let most_stretch = if stretches && schedule.usage.ended.is_none() {
+        STRETCH.max(ends - schedule.delay())
+    } else {
+        Duration::ZERO
+    };
     let mut redraws = if dice.one_in(2) || schedule.now > begins { REDRAWS } else { 0 };
     let mut overlaps = dice.one(&[0, 3, 6]);
     // A restart cures the stalls of earlier episodes.
     let keeps_processes =
         schedule.nemesis.explore == Some(Explore::All(true)) && Dice::new(seed, "explore/restarts").one_in(2);
-    let mut stretch = schedule.now - begins;
+    let (mut stretch, earlier) = (schedule.now - begins, schedule.faults_of_earlier_rounds);
     schedule.now += millis(dice.below(widest_gap));
     for episode in 0..10_000 {
         if chosen.is_empty() || schedule.now >= ends + stretch.min(most_stretch) {
@@ -154,7 +186,7 @@ fn add_episodes(
         let (faults, before) = (schedule.scenario.faults.len(), (schedule.ends, schedule.brokers_return));
         schedule.theme = theme.name;
         (theme.draw)(own.one(targets), &mut own, schedule);
-        let cures = keeps_processes && faults > 1 && restarts_program(&schedule.scenario, faults);
+        let cures = keeps_processes && faults > earlier + 1 && restarts_program(&schedule.scenario, faults);
         let is_redrawn = redraws > 0 && (cures || schedule.ends > before.0.max(now) + SHORT);
         redraws -= u32::from(is_redrawn);
         if is_redrawn || !is_possible(&schedule.scenario, faults, stretches) {

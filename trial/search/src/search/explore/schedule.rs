@@ -33,6 +33,9 @@ pub struct Schedule<'a> {
     /// What all programs do.
     pub usage: &'a Usage,
     pub(super) nemesis: &'a Nemesis,
+    /// `nemesis.between`, moved to the current round.
+    pub(super) between: [Duration; 2],
+    pub(super) faults_of_earlier_rounds: usize,
     pub(super) scenario: Scenario,
     pub(super) theme: ThemeName,
     pub(super) now: Duration,
@@ -59,6 +62,21 @@ impl Schedule<'_> {
     /// When this episode begins. No fault may begin earlier.
     pub fn now(&self) -> Duration {
         self.now
+    }
+
+    /// Begins a further round once the cluster and the programs have recovered. Returns a time before its first fault.
+    pub(super) fn begin_round(&mut self) -> Duration {
+        let calm = secs(self.now.max(self.ends).max(self.brokers_return).as_secs() + 1) + RECOVERY;
+        let begins = calm + secs(1);
+        self.between = [begins, begins + self.between[1].saturating_sub(self.between[0])];
+        (self.now, self.ends, self.brokers_return) = (begins, begins, begins);
+        self.faults_of_earlier_rounds = self.scenario.faults.len();
+        calm
+    }
+
+    /// How much later than the first round this one begins.
+    pub(super) fn delay(&self) -> Duration {
+        self.between[0] - self.nemesis.between[0].0
     }
 
     /// Whether the user allows a theme.

@@ -97,6 +97,13 @@ pub struct Limits {
     pub run: Duration,
 }
 
+impl Limits {
+    /// The limit of a run with this seed. Each of its rounds may take `run`.
+    pub fn of_run(&self, seed: u64) -> Duration {
+        self.run.saturating_mul(trial_sim::family::shared_rounds(seed) + 1)
+    }
+}
+
 /// A finished run.
 #[derive(Clone, Debug)]
 pub struct FinishedRun {
@@ -346,7 +353,7 @@ impl Campaign {
         let began = RealTime::now();
         let met = MetWatcher::of(scenario);
         let options = Options { readers: met.iter().map(MetWatcher::reader).collect(), ..Options::default() };
-        let (options, too_long) = self.limited(options, watcher.as_ref());
+        let (options, too_long) = self.limited(options, seed, watcher.as_ref());
         let finish = move |run: Run| {
             let broken = Signature::of(&run).map(|signature| Failure::Broken {
                 signature,
@@ -413,13 +420,13 @@ impl Campaign {
     /// Runs a scenario with the campaign's bugs and checks. The flag says whether it took too long.
     pub fn carry_out(&self, scenario: &Scenario, seed: u64, engine: Engine) -> (Run, bool) {
         let (options, too_long) =
-            self.limited(Options { engine, timeline: true, acted: true, ..Options::default() }, None);
+            self.limited(Options { engine, timeline: true, acted: true, ..Options::default() }, seed, None);
         (simulate(scenario, seed, options), too_long.load(Ordering::Relaxed))
     }
 
     /// The options with the campaign's bugs, checks and time limit, and a flag that is set at that limit.
-    fn limited(&self, options: Options, watcher: Option<&Watcher>) -> (Options, Arc<AtomicBool>) {
-        let (began, limit) = (RealTime::now(), self.limits.run);
+    fn limited(&self, options: Options, seed: u64, watcher: Option<&Watcher>) -> (Options, Arc<AtomicBool>) {
+        let (began, limit) = (RealTime::now(), self.limits.of_run(seed));
         let too_long = Arc::new(AtomicBool::new(false));
         let timed_out = too_long.clone();
         let options = Options {

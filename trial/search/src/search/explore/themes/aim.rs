@@ -99,7 +99,10 @@ impl<'a> Aim<'a> {
         // A restart finds committed offsets. Only the first assignment, seconds into the run, looks offsets up.
         let commits =
             program.request(ApiKey::OffsetCommit).or(program.request(ApiKey::TxnOffsetCommit)).is_some();
-        let is_first_start = occasion == Occasion::Start && request.api == ApiKey::ListOffsets && commits;
+        let is_first_start = occasion == Occasion::Start
+            && request.api == ApiKey::ListOffsets
+            && commits
+            && schedule.delay().is_zero();
         let first = schedule.nemesis.between[0].0.min(schedule.now());
         let [begins, ends] = if is_first_start {
             [first, first + secs(5)]

@@ -1,0 +1,362 @@
+//! Confirms each kind of failure in a fresh process and on both engines, shrinks it, and writes its report.
+
+use std::{collections::BTreeMap, path::Path, sync::Mutex};
+
+use super::{
+    desk::RunExecutor,
+    failures::{list::Standing, occurs},
+    plan::Plan,
+    pool::{WorkerReply, WorkerSlot},
+    totals::CampaignTotals,
+    wire::{JudgeEngine, WorkerRequest, WorkerResponse},
+};
+use crate::{
+    explain::is_requirement,
+    report::{
+        Summary,
+        campaign::{Bucket, ShrinkResult},
+        failure,
+        repository::path_in_repository,
+        words::{clock, counted},
+    },
+    saved::findings::{CampaignDir, text},
+    scenario::{
+        Scenario,
+        values::{CheckName, Seed},
+    },
+    search::{
+        fuzz::{Failure, FoundFailure, Proposal},
+        shrink::mend::count_faults,
+    },
+    shown::ShowPath,
+};
+
+/// A kind of failure after it was confirmed and shrunk.
+pub struct ExaminedFailure {
+    /// Its entry in the summary.
+    pub bucket: Bucket,
+    /// The scenario that reproduces it.
+    pub repro: Scenario,
+    /// Why the repro could not be saved. `None` if it was saved.
+    pub unsaved: Option<String>,
+}
+
+impl RunExecutor<'_> {
+    /// Confirms and shrinks each kind of failure, in parallel. `on_examined` is called after each of them.
+    pub fn examine(
+        &self,
+        findings: &CampaignDir,
+        found: &BTreeMap<String, FoundFailure>,
+        seen: &CampaignTotals,
+        plan: &Plan,
+        on_examined: &(dyn Fn(&Bucket) + Sync),
+    ) -> Vec<ExaminedFailure> {
+        let waiting = Mutex::new(found.iter());
+        let done = Mutex::new(Vec::new());
+        std::thread::scope(|scope| {
+            for _ in 0..self.campaign.jobs.max(1).min(found.len()) {
+                scope.spawn(|| {
+                    loop {
+                        let next = waiting.lock().map(|mut all| all.next());
+                        let Ok(Some((kind, found))) = next else { return };
+                        let it = self.examine_one(findings, kind, found, seen, plan);
+                        on_examined(&it.bucket);
+                        if let Ok(mut done) = done.lock() {
+                            done.push(it);
+                        }
+                    }
+                });
+            }
+        });
+        done.into_inner().unwrap_or_default()
+    }
+
+    /// The entry of a kind of failure in the summary, before it is confirmed and shrunk.
+    pub fn entry(&self, kind: &str, found: &FoundFailure, seen: &CampaignTotals, plan: &Plan) -> Bucket {
+        let best = &found.best;
+        let name = best.scenario.name.clone();
+        let noticed = seen.noticed.get(kind).cloned().unwrap_or_default();
+        Bucket {
+            kind: kind.into(),
+            headline: found.failure.headline().into(),
+            times: seen.times.get(kind).cloned().unwrap_or_default(),
+            index: best.index,
+            seed: Seed(best.seed),
+            file: self.file(&name, found.failure.check()),
+            scenario: name,
+            faults: best.faults(),
+            shrunk: None,
+            confirmed: false,
+            parts: Vec::new(),
+            new: plan.is_new(kind, &noticed),
+            back: match plan.standing(kind, &noticed) {
+                Standing::Back(known) => Some(known.name.clone()),
+                _ => None,
+            },
+            repro: format!("{}/repro.json", crate::report::campaign::below(kind)),
+            report: plain_report(found),
+            check: found.failure.check().into(),
+            noticed: noticed.into_iter().collect(),
+            focus: None,
+            messages: seen.messages.get(kind).cloned().unwrap_or_default(),
+            behind: found.behind.iter().cloned().collect(),
+        }
+    }
+
+    fn examine_one(
+        &self,
+        findings: &CampaignDir,
+        kind: &str,
+        found: &FoundFailure,
+        seen: &CampaignTotals,
+        plan: &Plan,
+    ) -> ExaminedFailure {
+        let best = &found.best;
+        let mut repro = findings.repro(self.campaign, best, &found.failure, kind);
+        let file = self.files.get(&repro.name).filter(|_| is_requirement(found.failure.check()));
+        let of = file.and_then(|(file, _)| {
+            path_in_repository(Path::new(file)).or_else(|| Path::new(file).is_file().then(|| file.clone()))
+        });
+        repro.origin.get_or_insert_default().of.clone_from(&of);
+        let mut bucket = self.entry(kind, found, seen, plan);
+        // In a fresh process earlier runs cannot influence the result.
+        let mut worker = self.worker();
+        match &found.failure {
+            Failure::Broken { .. } => {
+                let signature = found.failure.kind();
+                let mut shown = self.confirm(&mut worker, &mut bucket, &repro, (&signature, &best.digest));
+                if bucket.confirmed
+                    && bucket.counts()
+                    && !self.shrink.is_zero()
+                    // The shrinker cannot switch checks off.
+                    && self.campaign.without.is_empty()
+                    && (self.keeps_waiting)()
+                    && let Some((kept, summary)) = self.shrink(&mut worker, &mut bucket, &repro, &signature)
+                {
+                    let mut kept = kept;
+                    let origin = kept.origin.get_or_insert_default();
+                    (origin.cause, origin.of) = (Some(kind.into()), of);
+                    // The original run is saved, too.
+                    let _ = findings.keep(kind, "found.json", &text(&repro));
+                    (repro, shown) = (kept, Some(summary));
+                }
+                if let Some(summary) = &shown {
+                    repro.origin.get_or_insert_default().failures.clone_from(&summary.programs.names);
+                    repro.origin.get_or_insert_default().files =
+                        crate::report::files::hashes(&repro, &summary.files_read);
+                }
+                if let Some(summary) = shown {
+                    self.report(&mut worker, &mut bucket, summary, &repro, findings);
+                    repro.origin.get_or_insert_default().focus =
+                        bucket.focus.as_ref().and_then(|it| it.for_origin());
+                }
+            }
+            Failure::Differs(second) => {
+                bucket.parts = vec![("first".into(), best.digest.clone()), ("then".into(), second.clone())];
+            }
+            _ => {
+                let proposal = Proposal {
+                    index: best.index,
+                    nth: 0,
+                    by: "",
+                    seed: best.seed,
+                    scenario: best.scenario.clone(),
+                    watched: false,
+                };
+                let tried = self.try_one(&mut worker, &proposal).ok().flatten();
+                bucket.confirmed = tried.and_then(|(it, _)| it.failure).is_some_and(|it| it.kind() == kind);
+            }
+        }
+        if !bucket.parts.is_empty() && repro.starts_commands() {
+            let files = self
+                .judge(&mut worker, &repro, bucket.seed, JudgeEngine::Direct)
+                .map(|it| it.0.files_read)
+                .unwrap_or_default();
+            let cause = match crate::report::files::written_since(&repro, &files, self.began) {
+                Some(file) => format!("{} has changed", file.shown()),
+                None => crate::report::machine::likely_cause().into(),
+            };
+            bucket.report += &format!("  likely cause of the two traces: {cause}\n");
+        }
+        if !self.campaign.scenarios.is_empty() {
+            let times = bucket.times.get(&bucket.scenario).copied().unwrap_or(0);
+            let runs = seen.scenarios.get(&bucket.scenario).map_or(0, |it| it.0);
+            let origin = repro.origin.get_or_insert_default();
+            origin.strength = origin.strength.or(occurs::strength_in_campaign(times, runs));
+        }
+        let kept = findings.keep(kind, "repro.json", &text(&repro));
+        if kept.is_err() {
+            bucket.repro.clear();
+        }
+        ExaminedFailure { bucket, repro, unsaved: kept.err() }
+    }
+
+    /// Writes the bucket's report about a run, with the wrong decision if it is found in time. The bucket's headline
+    /// then describes the same run.
+    fn report(
+        &self,
+        worker: &mut WorkerSlot,
+        bucket: &mut Bucket,
+        mut summary: Summary,
+        scenario: &Scenario,
+        findings: &CampaignDir,
+    ) {
+        let Some(broken) = summary.main_violation(&scenario.expect) else { return };
+        bucket.headline.clone_from(&broken.headline);
+        // Without an answer in time, the report does not name the wrong decision.
+        if scenario.starts_commands() {
+            let ask = WorkerRequest::Report(
+                Box::new(scenario.clone()),
+                summary.seed,
+                findings.bucket(&bucket.kind).into(),
+            );
+            if let WorkerReply::Response(WorkerResponse::Judged(whole, _)) =
+                worker.ask(&ask, self.limit(summary.seed) * 3, self.keeps_waiting)
+                && whole.digest == summary.digest
+            {
+                summary = *whole;
+                bucket.focus.clone_from(&summary.programs.focus);
+            }
+        } else if let Some(explained) = self.explain(worker, scenario, summary.seed)
+            && explained.check == broken.check
+        {
+            (summary.decision, summary.record) = (explained.decision, explained.record);
+        }
+        let without: Vec<CheckName> = self.campaign.without.iter().map(|check| CheckName(check)).collect();
+        let next = bucket.next_steps("trial", bucket.place(), &without);
+        bucket.report = failure::report_with(&summary, scenario, &next);
+        if let Some(cut) = &bucket.shrunk {
+            bucket.report = with_shrinking(&bucket.report, bucket.faults, cut);
+        }
+    }
+
+    /// The file of a scenario and the line that names the check. If no line names it, the first line.
+    fn file(&self, scenario: &str, check: &str) -> Option<(String, usize)> {
+        let (file, text) = self.files.get(scenario)?;
+        let at = text.find(&format!("\"{check}\"")).unwrap_or(0);
+        Some((file.clone(), text[..at].matches('\n').count() + 1))
+    }
+
+    /// Repeats the run in a fresh process and on the other engine, and compares the traces. Returns the summary of the
+    /// run in the fresh process.
+    fn confirm(
+        &self,
+        worker: &mut WorkerSlot,
+        bucket: &mut Bucket,
+        repro: &Scenario,
+        (signature, digest): (&str, &str),
+    ) -> Option<Summary> {
+        let (first, kind) = self.judge(worker, repro, bucket.seed, JudgeEngine::Direct).ok()?;
+        bucket.confirmed = kind.as_deref() == Some(signature);
+        let fresh = match crate::report::files::written_since(repro, &first.files_read, self.began) {
+            Some(file) => format!("in a fresh process, after {} has changed", file.shown()),
+            None => "in a fresh process".into(),
+        };
+        let mut digests = vec![("in the campaign", digest.to_string()), (&fresh, first.digest.clone())];
+        if (self.keeps_waiting)() && !self.is_costly(repro) {
+            match self.judge(worker, repro, bucket.seed, JudgeEngine::Tasks) {
+                Ok((summary, _)) => digests.push(("as tasks", summary.digest)),
+                Err(_) => bucket.confirmed = false,
+            }
+        }
+        if digests.iter().any(|(_, other)| other != digest) {
+            bucket.confirmed = false;
+            bucket.parts = digests.into_iter().map(|(place, digest)| (place.into(), digest)).collect();
+        }
+        Some(first)
+    }
+
+    /// Shrinks the scenario. Returns the result and the summary of its run. `None` if that is impossible, or if the
+    /// result fails in another way.
+    fn shrink(
+        &self,
+        worker: &mut WorkerSlot,
+        bucket: &mut Bucket,
+        repro: &Scenario,
+        signature: &str,
+    ) -> Option<(Scenario, Summary)> {
+        let millis = u64::try_from(self.shrink.as_millis()).unwrap_or(u64::MAX);
+        // The first and the last run are not part of the time for shrinking.
+        let limit = self.shrink + self.limit(bucket.seed) * 2;
+        let ask = WorkerRequest::Shrink(Box::new(repro.clone()), millis);
+        let WorkerReply::Response(WorkerResponse::Shrunk(cut)) = worker.ask(&ask, limit, self.keeps_waiting)
+        else {
+            return None;
+        };
+        let seed = cut.scenario.seed.unwrap_or(bucket.seed);
+        let (summary, kind) =
+            self.judge(&mut self.worker(), &cut.scenario, seed, JudgeEngine::Direct).ok()?;
+        // A smaller run may fail the same check for another reason.
+        let mut has_cause = || match self.explain(worker, &cut.scenario, seed) {
+            Some(explained) => {
+                self.kind_of(&explained.check, &explained.cause, repro) == bucket.kind
+                    || bucket.kind == signature
+            }
+            None => bucket.kind == signature,
+        };
+        if kind.as_deref() != Some(signature) || !has_cause() {
+            return None;
+        }
+        bucket.shrunk = Some(ShrinkResult {
+            faults: count_faults(&cut.scenario),
+            runs: cut.runs,
+            took_ms: cut.took_ms,
+            strength: cut.strength,
+            cut_short: cut.cut_short,
+        });
+        Some((cut.scenario, summary))
+    }
+}
+
+/// The report of a failure that no check found, such as a crash, or that could not be repeated.
+fn plain_report(found: &FoundFailure) -> String {
+    let left = format!("FAIL  {}", found.failure.check());
+    let best = &found.best;
+    format!("{left:<50}{}  seed {:#x}\n      {}\n\n", best.scenario.name, best.seed, found.failure.headline())
+}
+
+/// Adds the result of shrinking to the report: the number of faults needed, and with how many other seeds it fails.
+fn with_shrinking(report: &str, before: usize, cut: &ShrinkResult) -> String {
+    let strength = match cut.strength {
+        (_, 0) => String::new(),
+        (fails, of) => format!("; {fails} of {of} other seeds fail"),
+    };
+    let runs = counted(usize::try_from(cut.runs).unwrap_or(usize::MAX), "run");
+    let cost = format!("{runs}, {}", clock(cut.took_ms));
+    let rewritten = |line: &str| match line.strip_prefix("  schedule  ") {
+        Some(head) => {
+            let enough = match cut.faults {
+                0 => head.to_string(),
+                // The time may have been too short to find out.
+                many if cut.cut_short && many >= before => format!("{head} (not shrunk in {cost})"),
+                1 => format!("1 fault is enough (shrunk from {before} in {cost})"),
+                many => format!("{many} faults are enough (shrunk from {before} in {cost})"),
+            };
+            format!("  schedule  {enough}{strength}\n")
+        }
+        None => format!("{line}\n"),
+    };
+    report.lines().map(rewritten).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_contains_the_result_of_shrinking() {
+        let cut = ShrinkResult { faults: 2, runs: 138, took_ms: 6_200, strength: (50, 50), cut_short: false };
+        let text = with_shrinking("FAIL  it\n\n  schedule  2 faults\n      at 1s  pause\n", 41, &cut);
+        let schedule = "2 faults are enough (shrunk from 41 in 138 runs, 6.2s); 50 of 50 other seeds fail";
+        assert_eq!(text, format!("FAIL  it\n\n  schedule  {schedule}\n      at 1s  pause\n"));
+        let cut =
+            ShrinkResult { faults: 1, runs: 12_345, took_ms: 61_000, strength: (3, 50), cut_short: true };
+        let text = with_shrinking("  schedule  1 fault\n", 1_000, &cut);
+        let schedule = "1 fault is enough (shrunk from 1000 in 12,345 runs, 1m01s); 3 of 50 other seeds fail";
+        assert_eq!(text, format!("  schedule  {schedule}\n"));
+        assert!(text.trim_end().len() <= 100, "{text}");
+        let cut = ShrinkResult { faults: 44, runs: 4, took_ms: 3_000, strength: (0, 0), cut_short: true };
+        let text = with_shrinking("  schedule  44 faults\n", 44, &cut);
+        assert_eq!(text, "  schedule  44 faults (not shrunk in 4 runs, 3.0s)\n");
+    }
+}
