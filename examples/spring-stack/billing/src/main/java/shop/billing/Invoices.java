@@ -1,0 +1,5 @@
+package shop.billing;
+
+import org.springframework.data.jpa.repository.JpaRepository;
+
+interface Invoices extends JpaRepository<Invoice, String> {}

@@ -1,0 +1,4 @@
+FROM eclipse-temurin:25-jre
+WORKDIR /app
+COPY target/orders.jar app.jar
+ENTRYPOINT ["java", "-jar", "app.jar"]

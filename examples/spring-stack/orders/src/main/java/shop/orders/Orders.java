@@ -1,0 +1,5 @@
+package shop.orders;
+
+import org.springframework.data.jpa.repository.JpaRepository;
+
+interface Orders extends JpaRepository<Order, String> {}
