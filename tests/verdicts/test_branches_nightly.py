@@ -1,6 +1,7 @@
 """Do limits and ctrl-c end a branch that computes for ever, with all its processes and files?"""
 
 import os
+import re
 import signal
 import subprocess
 import time
@@ -46,3 +47,9 @@ def test_ctrl_c_ends_a_branch(tmp_path: Path, words: str) -> None:
     time.sleep(1)
     assert not [pid for pid in living if Path(f"/proc/{pid}/exe").exists()]
     assert not list((tmp_path / "tmp").iterdir())
+
+
+def test_explored_rounds_are_their_plain_replays(tmp_path: Path) -> None:
+    write(tmp_path, READS, nemesis={"between": ["2s", "5s"], "explore": True, "longest": "5s"})
+    checked = run(tmp_path, "fuzz --base=1 --seeds=36 --jobs=1 --shrink-time=0s").stderr
+    assert re.findall(r"branch 0x(b7aa\w)\w+ \w+ same", checked) == ["b7aa1", "b7aa2"]
