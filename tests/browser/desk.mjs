@@ -112,6 +112,21 @@ class Page {
     await this.tab.value(`new Promise(resume => setTimeout(resume)).then(() => network.deliver('${how}'))`);
   }
 
+  /** Does something while no new timer of the page fires. A busy browser handles clicks and keys before timers. */
+  async withLateTimers(act) {
+    await this.tab.value(`(start => {
+      const late = [];
+      globalThis.setTimeout = (...timer) => -late.push(timer);
+      globalThis.releaseTimers = () => {
+        globalThis.setTimeout = start;
+        for (const timer of late) start(...timer);
+      };
+    })(setTimeout)`);
+    await act();
+    await this.tab.value('releaseTimers()');
+    await this.tab.settled();
+  }
+
   async reload() {
     await this.tab.reload();
     await this.tab.until(HAS_FORMS);
@@ -146,9 +161,9 @@ class Page {
   async rewrite(part, text) {
     if (await this.read('#write', 'checkVisibility()')) await this.click('#write');
     await this.tab.value(`(area => {
+      area.focus();
       const at = area.value.indexOf(${JSON.stringify(part)});
       if (at < 0) throw new Error('the editor lacks the part: ' + area.value);
-      area.focus();
       area.setSelectionRange(at, at + ${part.length});
     })(document.querySelector('${EDITOR}'))`);
     await this.tab.type(text);

@@ -98,6 +98,39 @@ test('a run that comes during a click takes neither the click nor the focus', as
   assert.equal(await page.read('[data-tool=slow]', 'ariaPressed'), 'true');
 });
 
+test('leaving a field ends its change at once, also if the next keys come before any timer', async context => {
+  const page = await (await Desk.start(context, browser)).open();
+  const leave = () => page.tab.strike('Tab');
+  const focus = selector => page.tab.value(`document.querySelector('${selector}').focus()`);
+  await page.rewrite('"brokers": 1,', '"brokers": 1, "broker_config": {},');
+  await page.click('[data-key^=Nodes]');
+  await page.click(NAME);
+  const texts = [await page.text()];
+  const expect = (part, text) => texts.push(texts.at(-1).replace(part, text));
+  await page.withLateTimers(async () => {
+    for (const [old, name] of [['shop', 'one'], ['one', 'two']]) {
+      await focus(NAME);
+      await page.tab.strike('a', true);
+      await page.tab.type(name);
+      await leave();
+      expect(`"${old}"`, `"${name}"`);
+    }
+    await focus('[data-path="topology/broker_config/+"]');
+    await page.tab.type('min.insync.replicas');
+    await leave();
+    expect('{}', '{ "min.insync.replicas": 1 }');
+    for (const [part, text] of [['A short', 'A brief'], ['brief run', 'brief test']]) {
+      await page.rewrite(part, text);
+      await leave();
+      expect(part, text);
+    }
+  });
+  for (const text of texts.toReversed()) {
+    assert.equal(await page.text(), text);
+    await page.click('#undo');
+  }
+});
+
 test('the same click after a failed run adds no second fault', async context => {
   const page = await (await Desk.start(context, browser)).open();
   await page.deliver();

@@ -159,15 +159,6 @@ class Tab extends BaseTab {
     return this.keys([...text].flatMap(letter => ['keyDown', 'keyUp'].map(type => ({ type, value: KEYS[letter] ?? letter }))));
   }
 
-  /** Waits until the page stands still. Firefox may scroll by itself some frames after a key or a reload. */
-  async place(expression) {
-    for (let before; ; await this.painted()) {
-      const now = await this.value(expression);
-      if (now.x === before?.x && now.y === before.y && now.wasAt === before.isAt) return now;
-      before = now;
-    }
-  }
-
   mouse(what, { x, y }) {
     const action = what === 'move' ? { type: 'pointerMove', x, y } : { type: what === 'down' ? 'pointerDown' : 'pointerUp', button: 0 };
     return this.command('input.performActions', { actions: [{ type: 'pointer', id: 'mouse', actions: [action] }] });

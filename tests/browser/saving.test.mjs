@@ -99,6 +99,18 @@ test('a link that is pasted into a tab takes the place of its text, and Undo bri
   assert.equal(await page.text(), SCENARIO.replace('shop', 'mine'));
 });
 
+test('a link that is pasted just before the page writes its address is followed', async context => {
+  const { tab } = await (await Desk.start(context, browser)).open();
+  const isKept = await tab.value(`fragmentOf({ scenario: ${JSON.stringify(FASTER)} }).then(async fragment => {
+    location.hash = fragment;
+    await studio.address.write();
+    return location.hash === fragment;
+  })`);
+  assert.ok(isKept, 'the page has left the link in the address');
+  await tab.until('studio.versions.current.text.includes("25/s")');
+  await tab.until('new URLSearchParams(location.hash.slice(1)).get("did") === "changed by a link"');
+});
+
 test('a late or lost response to a save claims nothing about a newer text', async context => {
   const desk = await Desk.start(context, browser);
   const page = await desk.open();
@@ -261,7 +273,7 @@ test('random edits, saves, reloads and undos in two tabs lose no text, and the f
     const tab = tabs[nth];
     const story = `SEED=${seed}: ${(done.push(`${act} in tab ${nth}`), done.join(', '))}`;
     await tab.page.tab.front();
-    await acts[act](tab, `w${step}`).catch(error => assert.fail(`${error.message}\n${story}`));
+    await acts[act](tab, `w${step}`).catch(error => assert.fail(`${story}\n${error.message}`));
     assert.deepEqual([await tab.page.text(), desk.file()], [tab.history[tab.at].text, file], story);
   }
   for (const { page, history } of tabs) {

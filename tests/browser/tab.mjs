@@ -54,12 +54,29 @@ export class BaseTab {
   /** Presses a key, as a keyboard does, and waits for the next picture. `Ctrl+s` holds the control key. */
   async press(key) {
     await this.strike(key.replace(/^Ctrl\+/, ''), key.startsWith('Ctrl+'));
-    await this.painted();
+    await this.settled();
   }
 
-  /** The value of an expression that scrolls to an element, and returns a place in it. */
-  place(expression) {
-    return this.value(expression);
+  /**
+   * The value of an expression that scrolls to an element, and returns a place in it. Waits until the page stands still:
+   * it may draw after a click, and the browser may scroll by itself some frames after a key or a reload.
+   */
+  async place(expression) {
+    let now;
+    const standsStill = async () => {
+      const before = await this.value(expression);
+      await this.settled();
+      now = await this.value(expression);
+      return now.x === before.x && now.y === before.y && now.wasAt === before.isAt;
+    };
+    await waitFor(standsStill, `never stands still: ${expression}`);
+    return now;
+  }
+
+  /** Waits for what the page has put off until after an event, and for its picture. Frames can overtake timers, but timers keep their order. */
+  async settled() {
+    await this.value('new Promise(resume => setTimeout(resume))');
+    await this.painted();
   }
 
   async painted() {

@@ -90,17 +90,22 @@ class FilePanel {
   }
 
   draw() {
-    const { area, drawn, versions: { current: { text: now }, textBefore: before } } = this;
+    const { drawn, versions: { current: { text: now }, textBefore: before } } = this;
     const state = this.about.saving?.state ?? '';
     // A screen reader would say the same words again.
     if (this.said.textContent !== state) this.said.textContent = state;
-    // A textarea has only line feeds.
-    if (area.value !== now.replace(/\r\n?/g, '\n')) area.value = now;
+    this.fillEditor();
     if (this.lines.hidden || (drawn.before === before && drawn.now === now)) return;
     this.drawn = { before, now };
     const lines = markedLines(before, now);
     redraw(this.lines, [lines]);
     requestAnimationFrame(() => scrollToChange(lines));
+  }
+
+  fillEditor() {
+    const { area, versions: { current: { text } } } = this;
+    // A textarea has only line feeds.
+    if (area.value !== text.replace(/\r\n?/g, '\n')) area.value = text;
   }
 
   /** Opens the editor, or closes it. What was typed is in the text either way. @param {boolean} [opens] */
@@ -115,8 +120,9 @@ class FilePanel {
     const { versions } = this;
     const run = () => (versions.typing ? versions.finish() : versions.busy || versions.runCurrent());
     area.addEventListener('input', () => versions.type(EDITOR, area.value.replaceAll('\n', lineEndOf(versions.current.text)), 'the text changed'));
-    // The focus reaches its next control first.
-    area.addEventListener('blur', () => setTimeout(() => versions.finish(EDITOR)));
+    // The field that was just left may have made a change that is not drawn yet. A key in the old text would take it back.
+    area.addEventListener('focus', () => this.fillEditor());
+    area.addEventListener('blur', () => versions.onLeaving(() => versions.finish(EDITOR)));
     area.addEventListener('keydown', event => {
       if (event.key === 'Escape') this.edit(false);
       if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) run();

@@ -93,8 +93,7 @@ class Forms {
       if (text !== null) versions.type(name, text, what);
     };
     for (const event of ['input', 'change']) field.addEventListener(event, take);
-    // The focus reaches its next control first.
-    for (const event of ['change', 'blur']) field.addEventListener(event, () => setTimeout(() => versions.finish(name)));
+    for (const event of ['change', 'blur']) field.addEventListener(event, () => versions.onLeaving(() => versions.finish(name)));
   }
 
   /** The schema behind references, and the name of its type. @param {Schema} schema @returns {{ schema: Schema, type: string, about: string }} */
@@ -387,8 +386,7 @@ class Forms {
       // A key that the text has already keeps its value.
       if (path.reduce((at, step) => at?.[step], this.content)?.[key] === undefined) this.set([...path, key], first);
     };
-    // The focus reaches its next control first.
-    add.addEventListener('change', () => (document.activeElement === add ? addKey() : setTimeout(addKey)));
+    add.addEventListener('change', () => (document.activeElement === add ? addKey() : this.versions.onLeaving(addKey)));
     return element('div', { class: 'fields map' }, ...rows, add);
   }
 

@@ -72,6 +72,9 @@ class Address {
     this.timer = 0;
     /** The address is left alone until the page has followed it. */
     this.isKept = false;
+    /** The fragment that the page knows. Any other one is a pasted link that the page has yet to follow. @type {string | null} */
+    this.known = location.hash;
+    addEventListener('hashchange', () => (this.known = location.hash));
   }
 
   /** Opens the page anew when the reader pastes a link into its tab, so that nothing of the old page stays. */
@@ -79,7 +82,7 @@ class Address {
     addEventListener('hashchange', () => {
       if (document.getElementById(location.hash.slice(1))) return;
       clearTimeout(this.timer);
-      this.isKept = false;
+      [this.isKept, this.known] = [false, null];
       location.reload();
     });
   }
@@ -92,7 +95,9 @@ class Address {
 
   async write() {
     const fragment = await fragmentOf(this.current());
+    if (location.hash !== this.known) return;
     history.replaceState(null, '', fragment === '#' ? location.pathname + location.search : fragment);
+    this.known = location.hash;
   }
 
   /** @param {HTMLElement} button says for a moment what has happened */

@@ -64,6 +64,8 @@ class Versions {
     this.listeners = [];
     /** Called once, when the changes that are being run have their run. @type {(() => void)[]} */
     this.waiting = [];
+    /** Set while the focus leaves a field. `isOwed` says whether the listeners have missed a change. @type {{ isOwed: boolean } | null} */
+    this.leaving = null;
   }
 
   get current() {
@@ -105,7 +107,24 @@ class Versions {
   }
 
   tell() {
-    this.listeners.forEach(listener => listener());
+    if (this.leaving) this.leaving.isOwed = true;
+    else this.listeners.forEach(listener => listener());
+  }
+
+  /**
+   * Makes a change while the focus leaves a field. The listeners are called later, because drawing would replace the
+   * control that is about to get the focus. The change itself cannot wait: a busy browser handles clicks and keys before timers.
+   * @param {() => void} change
+   */
+  onLeaving(change) {
+    const [outer, leaving] = [this.leaving, { isOwed: false }];
+    this.leaving = leaving;
+    try {
+      change();
+    } finally {
+      this.leaving = outer;
+      if (leaving.isOwed) setTimeout(() => this.tell());
+    }
   }
 
   /** Makes a version the current one. @param {number} at */
