@@ -1,8 +1,12 @@
 #!/usr/bin/env python3
-"""Runs per CPU second and peak memory of campaigns, against another build of Trial with the same faults.
+"""Faults that hit per CPU second, and peak memory, of the campaigns of two builds of Trial.
 
-TRIAL runs each campaign. The other build then gets the faults of each run, at the times at which they began.
-`examples/programs/test` builds the examples. Caches are filled first, and that time is shown apart.
+TRIAL and the other build each run their default campaign with one job, until the run that uses up the budget has ended.
+Caches are filled first, and that time is shown apart. A build without `--cpu-time` does not count its faults. Its seeds
+are replayed afterwards, outside the budget, and all faults count that do not say "no effect".
+
+A case is an example, a library of `tests/programs/run`, or `kafka` for Apache Kafka's servers. Build the first two with
+`ONLY_BUILD=1 examples/programs/test NAME` and `ONLY_BUILD=1 tests/programs/run NAME`.
 """
 
 import argparse
@@ -10,14 +14,16 @@ import contextlib
 import json
 import os
 import resource
+import signal
 import subprocess
 import tempfile
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
-CASES = ["python", "java", "outbox", "kafka"]
+CASES = ["python", "java", "outbox"]
 # Class archives are made for the seeds of a family.
 FAMILY_SEED = "0xb7a9c01e00000001"
 ON_KAFKA = {
@@ -41,99 +47,132 @@ ON_KAFKA = {
 
 @dataclass
 class Cost:
-    cpu: float
-    mebibytes: int
-    output: str
+    cpu: float = 0
+    mebibytes: int = 0
+    # The JSON lines of a campaign.
+    runs: list[Any] = field(default_factory=list)
+
+
+def family_of(pid: int) -> Iterator[tuple[int, float]]:
+    """A process and its descendants, each with its CPU seconds and those of the children that it has reaped."""
+    stats = {}
+    for name in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError, IndexError):
+            stats[int(name)] = Path(f"/proc/{name}/stat").read_bytes().rsplit(b")", 1)[1].split()
+    waiting = [pid] if pid in stats else []
+    while waiting:
+        pid = waiting.pop()
+        waiting += [child for child, fields in stats.items() if int(fields[1]) == pid]
+        yield pid, sum(map(int, stats[pid][11:15])) / os.sysconf("SC_CLK_TCK")
 
 
 def memory_of(pid: int) -> int:
-    """The KiB of a process and its descendants. A page that they share counts once."""
-    parents = {}
-    for name in filter(str.isdigit, os.listdir("/proc")):
-        with contextlib.suppress(OSError, IndexError):
-            parents[int(name)] = int(Path(f"/proc/{name}/stat").read_bytes().rsplit(b")", 1)[1].split()[1])
-    total, family = 0, [pid]
-    while family:
-        pid = family.pop()
-        family += [child for child, parent in parents.items() if parent == pid]
-        with contextlib.suppress(OSError, IndexError):
-            total += int(Path(f"/proc/{pid}/smaps_rollup").read_text().split("\nPss:")[1].split()[0])
-    return total
+    """The KiB of a process. A page that several processes share counts once in their sum."""
+    with contextlib.suppress(OSError, IndexError):
+        return int(Path(f"/proc/{pid}/smaps_rollup").read_text().split("\nPss:")[1].split()[0])
+    return 0
 
 
-def measure(*words: str | Path) -> Cost:
-    before, peak = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]), 0
-    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
-        while process.returncode is None:
-            peak = max(peak, memory_of(process.pid))
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                output, errors = process.communicate(timeout=0.4)
-    # A failure would add replays to the cost. 3 is an inconclusive run.
-    if process.returncode not in (0, 3):
-        raise SystemExit(f"exit code {process.returncode}: {' '.join(map(str, words))}\n{output}{errors}")
-    return Cost(sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before, peak // 1024, output)
+def measure(words: list[str], work: Path, budget: float | None = None) -> Cost:
+    """Runs a command. A campaign is interrupted after the first run that ends beyond the budget."""
+    cost, before = Cost(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    output, errors = work / "output.txt", work / "errors.txt"
+    with output.open("w") as stdout, errors.open("w") as stderr:
+        process = subprocess.Popen(words, stdout=stdout, stderr=stderr)
+    is_interrupted = False
+    while process.returncode is None:
+        family = dict(family_of(process.pid))
+        cost.mebibytes = max(cost.mebibytes, sum(map(memory_of, family)) // 1024)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(timeout=0.4)
+        if "--format=jsonl" in words and not is_interrupted:
+            known, cost.runs = len(cost.runs), [json.loads(line) for line in output.read_text().split("\n")[:-1]]
+            cost.cpu = sum(cpu for _, cpu in family_of(process.pid))
+            is_interrupted = budget is not None and len(cost.runs) > known and cost.cpu >= budget
+            if is_interrupted:
+                process.send_signal(signal.SIGINT)
+    # 1 is a failure, and 3 an inconclusive run.
+    if process.returncode not in (0, 1, 3) and not is_interrupted:
+        raise SystemExit(f"exit code {process.returncode}: {' '.join(words)}\n{output.read_text()}{errors.read_text()}")
+    if not is_interrupted:
+        cost.cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+    return cost
 
 
-def saved(out: Path, name: str) -> Any:
-    return json.loads((out / "latest" / name).read_text())
-
-
-def timed_faults(run: list[str | Path], out: Path, seed: str) -> list[Any]:
-    """The faults of a seed. Those that wait for an event need the whole run."""
-    measure(*run, "--seed", seed, "--until=1ms")
-    faults: list[Any] = saved(out, "scenario.json")["faults"]
-    if all("at" in fault["when"] for fault in faults):
-        return faults
-    measure(*run, "--seed", seed)
-    began = {fault["id"]: fault["at"] for fault in saved(out, "result.json")["faults"]}
-    return [{**it, "when": {"at": f"{began[it['id']] // 1000}us"}} for it in faults if began.get(it["id"])]
-
-
-def compare(case: str, arguments: argparse.Namespace, work: Path) -> str:
+def scenario_of(case: str, arguments: argparse.Namespace) -> dict[str, Any]:
+    example = arguments.examples.resolve() / case / "mended.scenario.json"
+    library = arguments.libraries.resolve() / case / "it.scenario.json"
     if case == "kafka":
-        scenario: dict[str, Any] = ON_KAFKA
+        return ON_KAFKA
+    if example.exists():
+        return {**json.loads(example.read_text()), "folder": str(example.parent)}
+    if not library.exists():
+        raise SystemExit(f"there is neither {example} nor {library}: see --help")
+    lines = (ROOT / "tests/programs/nemesis.json").read_text().splitlines()
+    nemesis = json.loads("".join(line for line in lines if not line.startswith("//")))
+    return {**json.loads(library.read_text()), "folder": str(library.parent), "nemesis": nemesis}
+
+
+def rate_of(build: list[str], options: list[str], arguments: argparse.Namespace, work: Path) -> float:
+    """Prints the figures of one build, and returns its faults per CPU second."""
+    out = work / "out"
+    common = [*options, f"--out={out}", "--no-progress", "--no-ci"]
+    run = [*build, "run", *common]
+    fuzz = [*build, "fuzz", *common, f"--seed={arguments.seed}", "--jobs=1", "--format=jsonl"]
+    fuzz += ["--seeds=1000000", "--run-timeout=30m", "--no-regressions", "--shrink-time=0s"]
+
+    def replayed_hits(seed: str) -> int:
+        measure([*run, "--seed", seed, "--trace=none"], work)
+        faults = json.loads((out / "latest/result.json").read_text())["faults"]
+        return sum("no effect" not in it["what"] for it in faults)
+
+    caches = measure([*run, "--seed", FAMILY_SEED, "--until=1ms"], work)
+    if "--cpu-time" in subprocess.check_output([*build, "fuzz", "--help"], text=True):
+        campaign = measure([*fuzz, f"--cpu-time={arguments.budget}s"], work)
+        hits, remark = json.loads((out / "fuzz/latest/summary.json").read_text())["faults_hit"], ""
     else:
-        folder = arguments.examples.resolve() / case
-        scenario = {**json.loads((folder / "mended.scenario.json").read_text()), "folder": str(folder)}
-    file, out, written = work / "it.scenario.json", work / "out", work / "written"
-    file.write_text(json.dumps(scenario))
-    common = [f"--out={out}", "--no-progress", "--no-ci", *(["--on=kafka"] if case == "kafka" else [])]
-    fuzz = ["fuzz", *common, "--base=1", "--jobs=1", "--run-timeout=30m", "--no-regressions", "--shrink-time=0s"]
-    trial = os.environ.get("TRIAL", str(ROOT / "target/debug/trial-under-test"))
+        campaign = measure(fuzz, work, arguments.budget)
+        sample = campaign.runs[: arguments.replays]
+        hits = sum(replayed_hits(it["seed"]) for it in sample) * len(campaign.runs) / max(len(sample), 1)
+        remark = f" (estimated from {len(sample)} runs)" if sample != campaign.runs else ""
+    plain = measure([*run, "--seed", FAMILY_SEED, "--trace=none"], work)
+    failing = sum(it["failure"] is not None for it in campaign.runs)
+    print(
+        f"  {build[-1]}: {hits / campaign.cpu:.2f} faults per CPU s\n"
+        f"    {hits:.0f} faults hit{remark} in {len(campaign.runs)} runs and {campaign.cpu:.1f} CPU s; "
+        f"{failing} runs fail; caches took {caches.cpu:.1f} CPU s\n"
+        f"    peak memory {campaign.mebibytes} MiB; a plain run has {plain.mebibytes}",
+        flush=True,
+    )
+    return float(hits / campaign.cpu)
+
+
+def compare(case: str, arguments: argparse.Namespace, work: Path) -> None:
+    file = work / "it.scenario.json"
+    file.write_text(json.dumps(scenario_of(case, arguments)))
+    options = [str(file), *(["--on=kafka"] if case == "kafka" else [])]
+    trial = [os.environ.get("TRIAL", str(ROOT / "target/debug/trial-under-test"))]
     # The archives of Kafka's classes need not fit both builds.
     other = ["env", f"TRIAL_KAFKA_CACHE={ROOT / 'target/programs/other-kafka'}", arguments.other]
-    run: list[str | Path] = [trial, "run", file, *common]
-
-    once = measure(*run, "--seed", FAMILY_SEED, "--until=1ms")
-    measure(*other, *run[1:], "--until=1ms")
-    new = measure(trial, *fuzz, file, f"--seeds={arguments.runs}", "--format=jsonl")
-    seeds = [line["seed"] for line in map(json.loads, new.output.splitlines()) if "index" in line]
-    written.mkdir()
-    for nth, seed in enumerate(seeds):
-        one = {**scenario, "name": f"run-{nth}", "faults": timed_faults(run, out, seed)}
-        del one["nemesis"]
-        (written / f"run-{nth}.scenario.json").write_text(json.dumps(one))
-    old = measure(*other, *fuzz, written, "--seeds=1")
-    plain = measure(*run, "--seed", seeds[0])
-    return (
-        f"{case}: {old.cpu / new.cpu:.2f} times the runs per CPU second; {len(seeds)} runs take {new.cpu:.1f} CPU s, "
-        f"and {old.cpu:.1f} with the other build; caches took {once.cpu:.1f}\n"
-        f"  peak memory {new.mebibytes} MiB; a plain run has {plain.mebibytes}, the other campaign {old.mebibytes}"
-    )
+    print(case, flush=True)
+    new, old = (rate_of(build, options, arguments, work) for build in (trial, other))
+    print(f"  {new / old:.2f} times the faults per CPU second" if old else "  no fault of the other build has hit")
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("other", help="the other build of Trial")
-    parser.add_argument("--cases", nargs="+", choices=CASES, default=CASES)
-    parser.add_argument("--runs", type=int, default=32, help="for each case")
+    parser.add_argument("--cases", nargs="+", default=CASES, help=f"default: {' '.join(CASES)}")
+    parser.add_argument("--budget", type=int, default=120, help="CPU seconds for each case and build; default: 120")
+    parser.add_argument("--seed", default="1", help="of the campaigns")
+    parser.add_argument("--replays", type=int, help="replay only so many seeds, and estimate the faults of the others")
     parser.add_argument("--examples", type=Path, default=ROOT / "examples/programs", help="where they are built")
+    parser.add_argument("--libraries", type=Path, default=ROOT / "target/programs", help="where they are built")
     arguments = parser.parse_args()
-    os.environ["PATH"] = f"{ROOT}/target/programs/venv/bin:{os.environ['PATH']}"
-    os.environ["TRIAL_WRITE_FAULTS"] = "1"
+    os.environ["PATH"] = f"{arguments.libraries.resolve()}/venv/bin:{os.environ['PATH']}"
     for case in arguments.cases:
         with tempfile.TemporaryDirectory() as work:
-            print(compare(case, arguments, Path(work)), flush=True)
+            compare(case, arguments, Path(work))
 
 
 if __name__ == "__main__":

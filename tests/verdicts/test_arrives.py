@@ -108,7 +108,7 @@ def test_a_fault_without_effect_is_not_blamed(folder: Path) -> None:
 def test_seeded_rows_are_not_invented(folder: Path) -> None:
     entries = [{**it, "id": "/id"} for it in (FILE, LIST)]
     run(folder, shop("seeds"), *entries).expect("PASS", "not checked: 5 rows")
-    run(folder, shop("seeds"), *entries, words="fuzz --seeds=6").expect("PASS", "runs branched off")
+    run(folder, shop("seeds"), *entries, words="fuzz --seeds=6").expect("PASS", "in 6 runs")
     run(folder, shop("seeds invents"), *entries).expect("FAIL", "2 ids arrived that were never sent")
 
 

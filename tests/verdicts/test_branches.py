@@ -78,7 +78,8 @@ def test_a_power_loss_in_a_branch_loses_what_the_trunk_wrote(tmp_path: Path) -> 
     write(tmp_path, nemesis={**NEMESIS, "weights": {"reset": 1}}, faults=[power])
     text = run(tmp_path, "fuzz --base=1 --seeds=4 --jobs=1 --shrink-time=0s").stdout
     assert "data is lost" in text
-    assert "4 of 4 runs branched off a shared start" in text
+    assert starts(tmp_path) == {"branches": 4, "fresh": {}}
+    assert "branched" not in text
 
 
 def test_the_summary_says_why_no_run_branched(tmp_path: Path) -> None:

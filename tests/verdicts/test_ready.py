@@ -177,10 +177,9 @@ def test_mistakes(stack: Stack, keys: Json, error: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("line", "more", "runs"),
-    [("echo ERROR no DB_URL; exit 2", {"job": True}, "in 1 of 2 runs "), ("echo FAIL no DB_URL", {}, "in 2 runs ")],
+    ("line", "more"), [("echo ERROR no DB_URL; exit 2", {"job": True}), ("echo FAIL no DB_URL", {})]
 )
-def test_a_campaign_ends_early_only_for_a_stack(stack: Stack, line: str, more: Json, runs: str) -> None:
+def test_a_program_that_fails_without_faults_ends_the_campaign(stack: Stack, line: str, more: Json) -> None:
     stack.write(program("app", line, **more), nemesis=NEMESIS)
     text = stack.trial(1, "fuzz it.scenario.json --seeds 2 --shrink-time 0s")
-    assert re.search(f"your stack does not work yet.* error .*app.*no DB_URL try .*{runs}", text)
+    assert re.search("your stack does not work yet.* error .*app.*no DB_URL try .*in 1 of 2 runs ", text)

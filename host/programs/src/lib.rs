@@ -41,6 +41,7 @@ pub use affinity::on_one_cpu;
 pub use container::{Container, Volume, VolumeSource};
 pub use disk::{Disk, DiskFault};
 pub use launch::{Launch, ServerLaunch};
+pub use machine::cpu::ProgramCpu;
 pub use machine::{
     Machine,
     command::{CommandPipes, CommandState},

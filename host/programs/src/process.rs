@@ -46,6 +46,8 @@ pub struct Process {
     waiting_since: Instant,
     /// The real CPU to which it was last pinned.
     cpu: Option<usize>,
+    /// The CPU time that `take_cpu` has returned.
+    counted: Duration,
 }
 
 /// A path of the loader. It is a file in memory, so no directory need allow executable files.
@@ -95,6 +97,7 @@ impl Process {
             go_text: 0,
             waiting_since: Instant::now(),
             cpu: None,
+            counted: Duration::ZERO,
         }
     }
 
@@ -183,9 +186,13 @@ impl Process {
         String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
     }
 
-    pub fn processor_time(&self) -> Duration {
+    /// Its CPU time since the last call.
+    pub fn take_cpu(&mut self) -> Duration {
         let text = std::fs::read_to_string(format!("/proc/{}/schedstat", self.id.as_raw_nonzero()));
-        Duration::from_nanos(text.ok().and_then(|it| it.split(' ').next()?.parse().ok()).unwrap_or(0))
+        let all = text.ok().and_then(|it| it.split(' ').next()?.parse().ok());
+        let new = Duration::from_nanos(all.unwrap_or(0)).saturating_sub(self.counted);
+        self.counted += new;
+        new
     }
 }
 

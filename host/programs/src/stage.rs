@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{files::FileSystem, system_files};
+use crate::{ProgramCpu, files::FileSystem, system_files};
 
 /// The working directory, as programs see it.
 pub const WORKING_DIRECTORY: &str = "/trial/work";
@@ -34,7 +34,7 @@ pub struct Stage {
     pub(crate) root: PathBuf,
     pub(crate) folder: PathBuf,
     pub(crate) files: FileSystem,
-    pub(crate) processor_time: Duration,
+    pub(crate) cpu: ProgramCpu,
     /// Asked while a process keeps its turn for long. If it says no, the machine is stopped as broken.
     pub keeps_waiting: Option<Box<dyn Fn() -> bool + Send + Sync>>,
     /// Tells other runs that the directory is in use.
@@ -76,7 +76,7 @@ impl Stage {
             root,
             folder,
             files,
-            processor_time: Duration::ZERO,
+            cpu: ProgramCpu::default(),
             keeps_waiting: None,
             _lock: lock,
             owner: std::process::id(),
@@ -165,9 +165,9 @@ impl Stage {
         self.files.keep_disks(&to.join("disks"))
     }
 
-    /// The processor time of the processes that have ended.
-    pub fn processor_time(&self) -> Duration {
-        self.processor_time
+    /// The CPU time of its processes. It is complete once all machines have stopped.
+    pub fn cpu(&self) -> ProgramCpu {
+        self.cpu
     }
 }
 

@@ -64,6 +64,9 @@ pub struct ProgramOutcome {
     pub arrivals: trial_judge::journal::ArrivalOutcome,
     /// Their processor time.
     pub cpu: std::time::Duration,
+    /// The part of it that went into a shared start, into `verify`, and into each program until it listened at a port,
+    /// fetched or produced.
+    pub start_cpu: std::time::Duration,
 }
 
 impl ProgramOutcome {

@@ -130,6 +130,8 @@ struct Trunk {
     course: Course,
     /// The callback `progress` of the current run.
     callback: Arc<Mutex<Callback>>,
+    /// The CPU time of its steps since the last fork. It counts for the next branch.
+    cpu: Duration,
 }
 
 impl TrunkSlot {
@@ -223,7 +225,18 @@ impl Trunk {
         let inputs = hosting::populate(&mut world, &course.0, course.1, &options);
         world.become_trunk();
         let nodes = Nodes::default();
-        Trunk { limb: None, snapshot: None, world, inputs, nodes, names, premises, course, callback }
+        Trunk {
+            limb: None,
+            snapshot: None,
+            world,
+            inputs,
+            nodes,
+            names,
+            premises,
+            course,
+            callback,
+            cpu: Duration::ZERO,
+        }
     }
 
     /// Changes to another course. Returns false if the trunk has already left it, or has gone too far.
@@ -282,6 +295,7 @@ impl Trunk {
     /// Runs until the end of its course.
     fn advance(&mut self, options: &mut Options) -> io::Result<()> {
         *locked(&self.callback) = options.progress.take();
+        let began = ThreadClock::start();
         let panic = panics::catch(|| {
             while !self.world.has_reached(self.course.2) {
                 self.snapshot = None;
@@ -290,6 +304,7 @@ impl Trunk {
                 }
             }
         });
+        self.cpu += began.elapsed();
         options.progress = locked(&self.callback).take();
         match panic.is_none() && self.world.can_branch() {
             true => Ok(()),
@@ -343,6 +358,9 @@ impl Trunk {
         };
         let forked = snapshot.fork(&mut stages(&mut self.world))?;
         self.snapshot = matches!(forked, Forked::Trunk(_)).then_some(snapshot);
+        if self.snapshot.is_some() {
+            self.cpu = Duration::ZERO;
+        }
         Ok(forked)
     }
 
@@ -378,7 +396,6 @@ impl Trunk {
         options: &mut Options,
     ) -> Option<Run> {
         let began = ThreadClock::start();
-        let of_trunk: Duration = stages(&mut self.world).iter().map(|it| it.stage.processor_time()).sum();
         let (mut line, mut callback) = (branch.line.try_clone().ok()?, options.progress.take());
         let listener = std::thread::Builder::new().stack_size(64 << 10);
         let stop = listener.spawn(move || line.read_exact(&mut [0])).ok()?;
@@ -394,7 +411,7 @@ impl Trunk {
         let panic = panic.filter(|_| !options.without.contains("no_panics"));
         let mut run = report(scenario, seed, outcome, panic, &self.names, options);
         put_reported_first(scenario, &mut run);
-        Some(Run { cpu: (began.elapsed() + run.cpu).saturating_sub(of_trunk), ..run })
+        Some(Run { cpu: self.cpu + began.elapsed() + run.cpu, ..run })
     }
 }
 

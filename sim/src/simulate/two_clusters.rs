@@ -109,6 +109,8 @@ pub(super) fn add_other(
     run.chains.extend(other.chains.into_iter().map(|(node, chain)| (format!("{alias}/{node}"), chain)));
     run.steps += other.steps;
     run.cpu += other.programs.cpu;
+    run.programs.cpu += other.programs.cpu;
+    run.programs.start_cpu += other.programs.start_cpu;
     run.programs.unkept = run.programs.unkept.take().or(other.programs.unkept);
     run.complete &= other.complete;
     run.goals.iter_mut().zip(other.goals).for_each(|(goal, other)| goal.seen += other.seen);

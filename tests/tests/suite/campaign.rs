@@ -381,7 +381,7 @@ fn shards_are_merged_and_those_of_different_campaigns_are_refused() {
     assert_eq!(code(&output), 1, "{}", both(&output));
     let merged = json(&dir.join("all/summary.json"));
     assert_eq!(kinds(&merged), kinds(&whole), "shards find what the whole finds");
-    for what in ["runs", "simulated_ms", "events"] {
+    for what in ["runs", "simulated_ms", "events", "faults_hit"] {
         assert_eq!(merged[what], whole[what], "{what}");
     }
     assert_eq!((times(&merged), &merged["shards"]), (times(&whole), &serde_json::json!([1, 2, 3])));
@@ -448,6 +448,7 @@ fn contradictory_options_give_one_clear_error() {
     let cases: &[(&[&str], i32, &str)] = &[
         (&["--seeds", "1x"], 2, "expected a whole number of at least 1, such as 500 or 10k"),
         (&["--time", "0s"], 2, "--time must be longer than 0s"),
+        (&["--cpu-time", "0s"], 2, "--cpu-time must be longer than 0s"),
         (&["--run-timeout", "0s"], 2, "--run-timeout must be longer than 0s"),
         (&["--seeds", "2", "--shard", "3/4"], 2, "shard 3/4 has nothing to do: the campaign has only 2 runs"),
         (&["--shard", "5/4"], 2, "there is no shard 5/4: shards are counted from 1"),

@@ -54,7 +54,11 @@ fn printed(dir: &Path, command: &str) -> Vec<String> {
         Some((before, _)) => format!("{before} simulated ..."),
         None => line.trim_end().to_string(),
     };
-    String::from_utf8_lossy(&output.stdout).lines().map(timeless).collect()
+    String::from_utf8_lossy(&output.stdout)
+        .lines()
+        .filter(|line| !line.contains(" CPU s"))
+        .map(timeless)
+        .collect()
 }
 
 /// How many words two texts share, in thousandths of all their words.

@@ -7,7 +7,7 @@ pub mod regressions;
 mod watch;
 pub mod worker;
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Instant};
 
 use clap::Args;
 use trial_model::printable::printable;
@@ -27,6 +27,7 @@ use crate::{
         corpus_dir,
         examine::ExaminedFailure,
         known,
+        meter::{self, Phase},
         plan::Plan,
         pool,
         runs::{self, CampaignEvent},
@@ -54,8 +55,8 @@ pub struct Fuzz {
     #[command(flatten)]
     pub options: RunOptions,
 
-    /// Number of runs for each scenario, over all shards. Default: 1,000, unless --time is given. With both, the
-    /// campaign ends with the first that is reached.
+    /// Number of runs for each scenario, over all shards. Default: 1,000, unless --time or --cpu-time is given. The
+    /// first limit that is reached ends the campaign.
     #[arg(long, value_name = "N", value_parser = input::count)]
     #[arg(help_heading = "How long")]
     seeds: Option<u64>,
@@ -64,6 +65,12 @@ pub struct Fuzz {
     #[arg(long, value_name = "T")]
     #[arg(help_heading = "How long")]
     time: Option<Span>,
+    /// Limit of the CPU time of the whole campaign, with its workers and programs. Runs in progress are completed and
+    /// failures are confirmed, even beyond it. Shrinking stays within it: after a failure, the search ends early enough
+    /// to leave --shrink-time, or at most half of the limit.
+    #[arg(long, value_name = "T")]
+    #[arg(help_heading = "How long")]
+    cpu_time: Option<Span>,
     /// Stop after finding this many kinds of failure, not counting known ones.
     #[arg(long, value_name = "N", value_parser = input::count)]
     #[arg(help_heading = "How long")]
@@ -165,6 +172,8 @@ pub fn main(it: &Fuzz, common: &Common, output: &mut Output) -> Exit {
 }
 
 fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
+    meter::begin();
+    let watch = CampaignProgress::start(common);
     let plan = plan::of(it, output)?;
     regressions::name_ignored(it, output);
     let old = if regressions::go_first(it) {
@@ -176,34 +185,38 @@ fn fuzz(it: &Fuzz, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     let findings =
         CampaignDir::begin(&common.out, &plan.campaign).map_err(|why| output.fail(Exit::Usage, &why))?;
     variables::save(&it.options.env, findings.place()).map_err(|why| output.fail(Exit::Usage, &why))?;
-    let mut stages = Stages::begin(&plan, &findings, old, &mut |text| output.note(text));
+    watch.follow(&plan);
+    let mut stages = Stages::begin(&plan, &findings, old, &mut |text| watch.aside(|| output.note(text)));
     if common.format == Format::Human && !common.quiet {
-        output.say(&head(&plan, &stages.seen.past.fixed));
+        watch.aside(|| output.say(&head(&plan, &stages.seen.past.fixed)));
     }
     if plan.canary_first && !interrupt::interrupted() {
-        canary(it, &plan, common, output)?;
+        canary(it, &plan, common, &watch, output)?;
     }
-    let mut watch = CampaignProgress::new(common, plan.runs_here(), plan.campaign.limits.time);
-    let searched = stages.search(watch.began, &mut |event| match event {
-        CampaignEvent::FirstRun(text) if common.format == Format::Human => output.say(text),
+    let began = Instant::now();
+    let searched = stages.search(began, &mut |event| match event {
+        CampaignEvent::FirstRun(text) if common.format == Format::Human => watch.aside(|| output.say(text)),
         // Standard error keeps it out of JSON output.
         CampaignEvent::FirstRun(text) => output.note(text),
-        CampaignEvent::Found { kind, run, is_new } => watch.found(kind, run, is_new, output),
-        CampaignEvent::Unsaved { kind, why, repro } => print_unsaved(kind, why, repro, common, output),
+        CampaignEvent::Found { kind, run, is_new } => watch.found(kind, run, is_new),
+        CampaignEvent::Unsaved { kind, why, repro } => {
+            watch.aside(|| print_unsaved(kind, why, repro, common, output))
+        }
         CampaignEvent::Finished { run, seen, found } => {
             if common.format == Format::Jsonl {
                 output.say(&line(run));
             }
-            watch.tried(seen, found, output);
+            watch.tried(seen, found.len());
         }
-        CampaignEvent::Corpus(Ok(kept)) => watch.line(&kept, output),
-        CampaignEvent::Corpus(Err(why)) => output.note(&format!("note: {why}\n")),
+        CampaignEvent::Corpus(Ok(kept)) => watch.line(&kept),
+        CampaignEvent::Corpus(Err(why)) => watch.aside(|| output.note(&format!("note: {why}\n"))),
     });
-    searched.map_err(|(exit, why)| output.fail(exit, &why))?;
+    searched.map_err(|(exit, why)| watch.aside(|| output.fail(exit, &why)))?;
+    watch.searched(stages.shrinks());
     let (seen, examined) = stages.examine(&|bucket| watch.examining(bucket));
-    watch.over();
+    drop(watch);
     let buckets = examined.iter().map(|it| it.bucket.clone()).collect();
-    let summary = summary(&plan, &seen, buckets, watch.took());
+    let summary = summary(&plan, &seen, buckets, began.elapsed());
     if let Some(baseline) = &plan.baseline {
         kafka::report(&seen.comparison, baseline, findings.place(), common, output);
     }
@@ -218,16 +231,23 @@ fn print_unsaved(kind: &str, why: &str, repro: &str, common: &Common, output: &m
 }
 
 /// Checks before a nightly campaign that the fuzzer finds a planted bug. Fails if it does not.
-fn canary(it: &Fuzz, plan: &Plan, common: &Common, output: &mut Output) -> Result<(), Exit> {
+fn canary(
+    it: &Fuzz,
+    plan: &Plan,
+    common: &Common,
+    watch: &CampaignProgress,
+    output: &mut Output,
+) -> Result<(), Exit> {
+    meter::enter(Phase::Canary);
     let (campaign, worker_command) =
-        plan::canary(plan, it).map_err(|why| output.fail(Exit::Internal, &why))?;
+        plan::canary(plan, it).map_err(|why| watch.aside(|| output.fail(Exit::Internal, &why)))?;
     let (is_found, tried) =
         runs::search_canary(plan, &campaign, worker_command, &|| !interrupt::interrupted());
     if !is_found && !interrupt::interrupted() {
-        return Err(output.fail(Exit::Failed, &canary_missed(tried)));
+        return Err(watch.aside(|| output.fail(Exit::Failed, &canary_missed(tried))));
     }
     if common.format == Format::Human && !common.quiet && is_found {
-        output.say(&format!("canary {CANARY} found after {}\n", counted(tried, "run")));
+        watch.aside(|| output.say(&format!("canary {CANARY} found after {}\n", counted(tried, "run"))));
     }
     Ok(())
 }
@@ -328,11 +348,11 @@ fn head(plan: &Plan, regressions: &[Regression]) -> String {
         all if all == passed => format!("  (regressions: {passed} passed)"),
         all => format!("  (regressions: {} of {all} FAILED)", all - passed),
     };
+    let shard = if campaign.shard.of > 1 { format!("  shard {}", campaign.shard) } else { String::new() };
     format!(
-        "base seed {}  {what}{runs}  {}  shard {}{planted}{without}{known}{regressions}\n",
+        "base seed {}  {what}{runs}  {}{shard}{planted}{without}{known}{regressions}\n",
         base_text(Seed(campaign.base)),
         counted(campaign.jobs, "job"),
-        campaign.shard
     )
 }
 

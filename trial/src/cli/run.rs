@@ -150,9 +150,6 @@ fn run(it: &Run, common: &Common, output: &mut Output) -> Result<Exit, Exit> {
     if loaded.scenario.explores() {
         interrupt::listen();
         loaded.scenario = crate::search::written_out(&loaded.scenario, seed.0);
-    } else if std::env::var_os("TRIAL_WRITE_FAULTS").is_some() {
-        // `tests/programs/compare.py` gives them to another build.
-        loaded.scenario = crate::search::written_out(&loaded.scenario, seed.0);
     }
     for change in it.fault_changes() {
         let changed = change.apply(&with_drawn_faults(&loaded.scenario, seed.0));

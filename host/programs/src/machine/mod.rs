@@ -5,6 +5,7 @@ mod sockets;
 mod processes;
 mod ipc;
 mod memory;
+pub mod cpu;
 mod branching;
 pub mod debugger;
 pub mod command;
@@ -52,6 +53,8 @@ pub struct Machine {
     busy: u64,
     /// The processor works until then.
     busy_until: u64,
+    /// The real CPU time of its processes that was counted since its last start.
+    life_cpu: std::time::Duration,
     /// Its sockets.
     pub sockets: Sockets,
     /// The faults of its disk.
@@ -111,6 +114,7 @@ impl Machine {
             chance: 0,
             busy: 0,
             busy_until: 0,
+            life_cpu: Default::default(),
             unfinished: Default::default(),
             printed: 0,
             reports: Vec::new(),
@@ -140,6 +144,7 @@ impl Machine {
     pub fn start(&mut self, stage: &mut Stage, seed: u64) {
         self.stop(stage);
         (self.seed, self.chance, self.first) = (seed, seed, self.last_id + 1);
+        self.life_cpu = Default::default();
         self.rescan_files();
         let mut start = || -> Result<Process, Trouble> {
             self.files_of(stage, 0);
@@ -168,9 +173,7 @@ impl Machine {
     pub fn stop(&mut self, stage: &mut Stage) {
         self.debugging.call(|it| self.processes.keys().for_each(|id| it.ended(*id, SIGKILL)));
         let members = std::mem::take(&mut self.processes).into_values();
-        members
-            .flat_map(|it| it.process)
-            .for_each(|process| stage.processor_time += process.processor_time());
+        members.flat_map(|it| it.process).for_each(|mut process| self.count_cpu(stage, process.take_cpu()));
         self.sockets.forget_all();
         self.execs.machine_stopped();
         self.ipc = Ipc::default();

@@ -328,7 +328,7 @@ impl Machine {
         let member = self.member(id);
         member.row.is_zombie = true;
         let ended = std::mem::replace(&mut member.process, Err(status));
-        ended.into_iter().for_each(|process| stage.processor_time += process.processor_time());
+        ended.into_iter().for_each(|mut process| self.count_cpu(stage, process.take_cpu()));
         self.ipc.release(id);
         self.sockets.release_all(id);
         self.files_of(stage, id).ended(id);

@@ -103,6 +103,7 @@ impl Trunk {
         // The branch of another thread must not inherit the ends of this one's pipes and lines.
         static FORKING: Mutex<()> = Mutex::new(());
         let _alone = FORKING.lock();
+        stages.iter_mut().for_each(StageMachines::count_cpu);
         let copies = self.stages.iter_mut().map(|it| it.descriptions.fork(&mut it.guests));
         let mut copies = copies.collect::<io::Result<Vec<_>>>()?;
         let forked = children::fork(copies.iter_mut().flat_map(|it| &mut it.0).map(|it| &mut it.process))?;
@@ -112,6 +113,8 @@ impl Trunk {
                 .iter_mut()
                 .zip(copies)
                 .for_each(|(it, (guests, replacements))| it.adopt(guests, replacements));
+        } else {
+            stages.iter_mut().for_each(|it| it.stage.cpu = Default::default());
         }
         Ok(forked)
     }
@@ -129,6 +132,15 @@ impl Trunk {
 }
 
 impl StageMachines<'_> {
+    /// Counts the time of the living processes, because that of their copies begins at zero. All that the first trunk
+    /// does is the shared start.
+    fn count_cpu(&mut self) {
+        self.machines.iter_mut().for_each(|it| _ = it.take_cpu(self.stage));
+        if children::depth() == 0 {
+            self.stage.cpu.starts = self.stage.cpu.all;
+        }
+    }
+
     /// Puts the branch's processes in the place of the trunk's.
     fn adopt(&mut self, guests: Vec<Guest>, mut replacements: Replacements) {
         let files = &mut self.stage.files;

@@ -197,7 +197,8 @@ impl Cluster {
         let Cluster { servers, shared, .. } = self;
         let unkept = servers.iter_mut().filter_map(|server| server.finish(shared).err()).last();
         outcome.unkept = outcome.unkept.take().or(unkept);
-        outcome.cpu += shared.stage.processor_time();
+        outcome.cpu += shared.stage.cpu().all;
+        outcome.start_cpu += shared.stage.cpu().starts;
         outcome.missing_lines.append(&mut self.missing_lines);
         outcome.fatal.append(&mut self.fatal);
     }

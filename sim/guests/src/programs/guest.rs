@@ -8,6 +8,7 @@ use trial_model::{
     event::{Event, HaltReason},
     machine::{Effects, Input},
     printable::printable,
+    protocol::ApiKey,
     rng::Rng,
     time::{Instant, Now},
     units::NodeId,
@@ -96,6 +97,8 @@ pub struct Guest {
     pub fetcher: Option<Box<super::arrivals::Fetcher>>,
     /// Whether a stub speaks HTTPS.
     has_https: bool,
+    /// Whether the CPU time of its present start is not counted yet.
+    is_starting: bool,
 }
 
 impl Guest {
@@ -190,6 +193,7 @@ impl Guest {
             hangs: Hangs::default(),
             fetcher: None,
             has_https: scenario.has_https(),
+            is_starting: false,
         }
     }
 
@@ -364,10 +368,30 @@ impl Guest {
         effects.events.iter().for_each(|it| self.crash_loop.hear(around.now, it));
         self.machine.end_step(effects.events.len());
         self.hangs.hear(around.now, &effects.events);
+        self.watch_start(&effects.events, around.stage);
         if self.halts && !self.machine.is_running() {
             (self.halts, self.starts_at, effects.halt) = (false, None, Some(HaltReason::Shutdown));
         }
         result
+    }
+
+    /// A start lasts until the program listens at a port, fetches or produces. All of `verify` counts as a start.
+    fn watch_start(&mut self, events: &[Event], stage: &mut Stage) {
+        self.is_starting |= events.iter().any(|it| matches!(it, Event::ProgramStarted {}));
+        let works = |event: &Event| match event {
+            Event::ProgramRequest { request } => {
+                matches!(request.api, ApiKey::Fetch | ApiKey::ShareFetch | ApiKey::Produce)
+            }
+            _ => false,
+        };
+        let is_over = || match self.node {
+            VERIFY => !self.machine.is_running(),
+            _ => events.iter().any(works) || !self.machine.sockets.listeners().is_empty(),
+        };
+        if self.is_starting && is_over() {
+            self.is_starting = false;
+            self.machine.count_start(stage);
+        }
     }
 
     fn go_on(&mut self, now: Now, effects: &mut Effects, around: &mut Surroundings<'_>) {

@@ -430,7 +430,8 @@ impl Programs {
         self.outcome.files_read = stage.files_read();
         self.outcome.never_connected =
             guests.iter().all(|it| it.node == VERIFY || !it.has_reached_a_broker());
-        self.outcome.cpu += stage.processor_time();
+        self.outcome.cpu += stage.cpu().all;
+        self.outcome.start_cpu += stage.cpu().starts;
         self.outcome.unkept =
             keep.as_ref().and_then(|to| stage.keep_written(to).err()).map(|it| it.to_string());
         std::mem::take(&mut self.outcome)

@@ -151,6 +151,7 @@ mod tests {
             simulated: Default::default(),
             took: Default::default(),
             cpu: Default::default(),
+            hits: Vec::new(),
             start: None,
             digest: checks.concat(),
             events: BTreeMap::new(),

@@ -15,7 +15,7 @@ use super::{
     wire::{BranchRequest, Explanation, JudgeEngine, WorkerRequest, WorkerResponse},
 };
 use crate::{
-    report::Summary,
+    report::{Summary, campaign::starts::TESTS_THE_START},
     scenario::{Scenario, values::Seed},
     search::{
         explore::planner::own_round_begins,
@@ -106,15 +106,14 @@ impl RunExecutor<'_> {
         forks: &mut bool,
     ) -> Result<Option<(FinishedRun, String)>, String> {
         if !proposal.scenario.has_real_processes() {
-            return self.try_one(worker, proposal);
+            return self.request_run(worker, proposal, false);
         }
         let why_fresh = match family::branch_time(proposal.seed) {
             Some(_) if proposal.by == "corpus" => Some("runs of the corpus have their own starts"),
             Some(_) => (!*forks).then_some(BRANCH_DIFFERED),
-            None => self
-                .given(proposal)
-                .and_then(|it| family::shared_start(it).err())
-                .or(Some("some runs test the start itself")),
+            None => {
+                self.given(proposal).and_then(|it| family::shared_start(it).err()).or(Some(TESTS_THE_START))
+            }
         };
         let Some(mut tried) = self.request_run(worker, proposal, why_fresh.is_none())? else {
             return Ok(None);
@@ -202,14 +201,14 @@ impl RunExecutor<'_> {
         run + (run / 10).max(Duration::from_millis(500))
     }
 
-    /// Runs a scenario of the campaign. Returns the run and all that its checks have found, or `None` after an interruption.
+    /// Replays a run of the campaign. Returns the run and all that its checks have found, or `None` after an interruption.
     /// Fails if no worker can be started.
     pub fn try_one(
         &self,
         worker: &mut WorkerSlot,
         proposal: &Proposal,
     ) -> Result<Option<(FinishedRun, String)>, String> {
-        self.request_run(worker, proposal, false)
+        worker.replaying(|worker| self.request_run(worker, proposal, false))
     }
 
     pub(super) fn request_run(
@@ -234,7 +233,8 @@ impl RunExecutor<'_> {
                     && self.campaign.scenarios.is_empty()
                     && let Some(target) = proposal.scenario.of_other_cluster().filter(Scenario::is_target)
                 {
-                    return self.try_one(worker, &Proposal { scenario: target.into(), ..proposal.clone() });
+                    let proposal = Proposal { scenario: target.into(), ..proposal.clone() };
+                    return self.request_run(worker, &proposal, false);
                 }
                 let findings = outcome.findings.clone();
                 return Ok(Some((outcome.tried(proposal)?, findings)));
@@ -255,6 +255,7 @@ impl RunExecutor<'_> {
             simulated: Duration::ZERO,
             took: began.elapsed(),
             cpu: Duration::ZERO,
+            hits: Vec::new(),
             start: None,
             digest: String::new(),
             events: BTreeMap::new(),

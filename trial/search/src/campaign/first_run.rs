@@ -7,10 +7,17 @@ use std::{
 
 use trial_sim::{check::Label, family::campaign_seed};
 
-use super::{desk::RunExecutor, plan::Plan, pool::WorkerSlot, wire::JudgeEngine};
+use super::{
+    desk::RunExecutor,
+    meter::{self, Phase},
+    plan::Plan,
+    pool::WorkerSlot,
+    probation::{Probation, RUNS},
+    wire::JudgeEngine,
+};
 use crate::{
     report::{
-        campaign::{INCONCLUSIVE, met::Encounters},
+        campaign::{INCONCLUSIVE, RUN_MEMORY, RUN_TIMEOUT, met::Encounters},
         failure::paragraph,
         programs::is_of_cluster,
     },
@@ -22,12 +29,46 @@ use crate::{
 
 /// What the runs without faults leave to the campaign.
 pub struct FirstRuns {
-    /// If all scenarios are stacks that do not work: their runs, which take the place of the campaign.
+    /// The runs of the scenarios that do not work. The search leaves those scenarios out.
     pub broken: Vec<FinishedRun>,
     /// The scenarios that lose a race at their start, and work with `retry_start`.
     pub raced: Vec<String>,
+    /// The scenarios that the first runs of the search must show to work.
+    pub probation: Probation,
     /// Their worker. Its trunk may also serve the first family.
     pub worker: WorkerSlot,
+}
+
+/// How a run shows that its programs may not work.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Symptom {
+    /// It fails this check, or exceeds this limit.
+    Fails(&'static str),
+    /// It has tested nothing.
+    Inconclusive,
+}
+
+impl Symptom {
+    /// `None` if the run passes, or its failure is known or one of the cluster.
+    pub(super) fn of(plan: &Plan, run: &FinishedRun) -> Option<Symptom> {
+        let Some(failure) = &run.failure else { return why_inconclusive(run).map(|_| Symptom::Inconclusive) };
+        let is_known = plan.is_new(&run.kind()?, &[failure.kind()].into()) == Some(false);
+        (!is_known && !is_of_cluster(failure.check())).then_some(Symptom::Fails(failure.check()))
+    }
+
+    /// Whether faults could not change it. `verify` may count on the faults that the scenario lists. Programs without a
+    /// startup phase may have clients that only faults give work.
+    fn is_final(self, scenario: &Scenario) -> bool {
+        match self {
+            Symptom::Fails("programs_can_run" | RUN_TIMEOUT | RUN_MEMORY) => true,
+            Symptom::Fails(_) => scenario.faults.is_empty(),
+            Symptom::Inconclusive => scenario.faults.is_empty() && scenario.waits_for_stack(),
+        }
+    }
+}
+
+fn why_inconclusive(run: &FinishedRun) -> Option<&str> {
+    run.against.iter().find(|it| it.0 == INCONCLUSIVE).map(|it| it.1.as_str())
 }
 
 /// Runs each scenario with programs once without faults, and calls `tell` about each that does not pass. These runs do not
@@ -37,9 +78,9 @@ pub fn check(
     executor: &RunExecutor<'_>,
     tell: &mut dyn FnMut(&str),
 ) -> Result<FirstRuns, String> {
-    let (mut worker, mut raced) = (executor.worker(), Vec::new());
-    let broken = broken_runs(plan, executor, &mut worker, &mut raced, tell)?;
-    Ok(FirstRuns { broken, raced, worker })
+    let (mut worker, mut raced, mut probation) = (executor.worker(), Vec::new(), Probation::default());
+    let broken = broken_runs(plan, executor, &mut worker, &mut raced, &mut probation, tell)?;
+    Ok(FirstRuns { broken, raced, probation, worker })
 }
 
 fn broken_runs(
@@ -47,6 +88,7 @@ fn broken_runs(
     executor: &RunExecutor<'_>,
     worker: &mut WorkerSlot,
     raced: &mut Vec<String>,
+    probation: &mut Probation,
     tell: &mut dyn FnMut(&str),
 ) -> Result<Vec<FinishedRun>, String> {
     let (campaign, mut tries) = (&plan.campaign, executor.tries_in(worker));
@@ -57,12 +99,15 @@ fn broken_runs(
         let is_meant_to_fail = !scenario.expect.violated().is_empty()
             || !scenario.plant.is_empty()
             || !plan.what.planted.is_empty();
-        if scenario.programs().next().is_none()
-            || is_meant_to_fail
-            || calm == *scenario && !calm.waits_for_stack()
-        {
+        if scenario.programs().next().is_none() || is_meant_to_fail || !plan.has_cpu_time(0) {
             continue;
         }
+        // The runs of the search have no faults either.
+        if calm == *scenario && !calm.waits_for_stack() {
+            probation.watch(&scenario.name, None);
+            continue;
+        }
+        meter::enter(Phase::FirstRun);
         let mut proposal = Proposal {
             index: campaign.shard.index(broken.len() as u64),
             // The run 0 would be repeated, as a test of determinism.
@@ -89,25 +134,29 @@ fn broken_runs(
                 tell(&format!("{} has a race at its start\n{lines}\n\n", scenario.name));
             }
         }
-        let Some(lines) = diagnosis(plan, executor, &run) else { continue };
+        let Some(symptom) = Symptom::of(plan, &run) else { continue };
         tell(&format!(
             "your stack does not work yet: {} does not pass without faults\n{}\n\n",
             scenario.name,
-            lines.join("\n")
+            diagnosis(executor, &run).join("\n")
         ));
-        // `verify` may count on the faults that the scenario lists.
-        let never_starts = run.failure.as_ref().is_some_and(|it| it.check() == "programs_can_run");
-        if scenario.waits_for_stack() && (scenario.faults.is_empty() || never_starts) {
+        if symptom.is_final(scenario) {
             broken.push(run);
+        } else {
+            probation.watch(&scenario.name, Some(symptom));
         }
     }
-    Ok(if broken.len() == names.len() { broken } else { Vec::new() })
+    Ok(broken)
 }
 
 /// Learns what the programs of each scenario with `explore` do. Returns what they can meet, by the scenario's name.
-pub fn learn(plan: &Plan) -> Result<BTreeMap<String, Encounters>, String> {
+pub fn learn(plan: &Plan, broken: &BTreeSet<String>) -> Result<BTreeMap<String, Encounters>, String> {
     let mut all = BTreeMap::new();
-    for it in plan.campaign.scenarios.iter().filter(|it| it.explores()) {
+    for it in plan.campaign.scenarios.iter().filter(|it| it.explores() && !broken.contains(&it.name)) {
+        if !plan.has_cpu_time(0) {
+            break;
+        }
+        meter::enter(Phase::Learning);
         match usage_within(it, plan.campaign.limits.run) {
             Some(usage) => all.insert(it.name.clone(), Encounters::possible(it, &usage)),
             None if crate::interrupt::interrupted() => break,
@@ -119,18 +168,19 @@ pub fn learn(plan: &Plan) -> Result<BTreeMap<String, Encounters>, String> {
     Ok(all)
 }
 
-/// The error and the likely next step. `None` if the run passes, or its failure is known or one of the cluster.
-fn diagnosis(plan: &Plan, executor: &RunExecutor<'_>, run: &FinishedRun) -> Option<Vec<String>> {
+/// The text about a scenario whose first runs have all ended like this one.
+pub(super) fn conviction(executor: &RunExecutor<'_>, run: &FinishedRun) -> String {
+    let (name, lines) = (&run.scenario.name, diagnosis(executor, run).join("\n"));
+    format!("your stack does not work yet: none of the first {RUNS} runs of {name} passes\n{lines}\n\n")
+}
+
+/// The error and the likely next step, for a run with a [`Symptom`].
+fn diagnosis(executor: &RunExecutor<'_>, run: &FinishedRun) -> Vec<String> {
     let (error, mut step) = match &run.failure {
-        Some(it)
-            if is_of_cluster(it.check()) || plan.is_new(&run.kind()?, &[it.kind()].into()) == Some(false) =>
-        {
-            return None;
-        }
         Some(it) => (it.headline(), usual_step(it).map(String::from)),
         None => {
             let step = "compare the addresses and topics of the programs with those of the scenario; `trial run` keeps their logs";
-            (run.against.iter().find(|it| it.0 == INCONCLUSIVE)?.1.as_str(), Some(step.into()))
+            (why_inconclusive(run).unwrap_or_default(), Some(step.into()))
         }
     };
     let mut lines = paragraph("error", error, 5);
@@ -149,7 +199,7 @@ fn diagnosis(plan: &Plan, executor: &RunExecutor<'_>, run: &FinishedRun) -> Opti
         }
     }
     lines.extend(step.iter().flat_map(|it| paragraph(Label::Try.text(), it, 3)));
-    Some(lines)
+    lines
 }
 
 fn usual_step(failure: &Failure) -> Option<&'static str> {

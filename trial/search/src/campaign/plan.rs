@@ -53,6 +53,36 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// The proposals for this shard without the scenarios of these names. The others keep their seeds.
+    pub(crate) fn search_without(&self, names: &BTreeSet<String>) -> Search {
+        if names.is_empty() {
+            return self.search();
+        }
+        let mut campaign = self.campaign.clone();
+        campaign.scenarios.retain(|it| !names.contains(&it.name));
+        if let Some(runs) = self.what.runs {
+            campaign.limits.runs =
+                runs / self.campaign.scenarios.len() as u64 * campaign.scenarios.len() as u64;
+        }
+        campaign.search()
+    }
+
+    /// Whether the campaign has scenarios, and all of them are among these.
+    pub(crate) fn has_only(&self, names: &BTreeSet<String>) -> bool {
+        !names.is_empty() && self.campaign.scenarios.iter().all(|it| names.contains(&it.name))
+    }
+
+    /// The limit of the campaign's CPU time.
+    pub fn cpu_time(&self) -> Option<Duration> {
+        self.what.cpu_time_ms.map(Duration::from_millis)
+    }
+
+    /// Whether the CPU time allows another run. Up to half of it is kept for shrinking so many kinds of failure.
+    pub(crate) fn has_cpu_time(&self, kinds: usize) -> bool {
+        let kept = self.shrink.saturating_mul(u32::try_from(kinds).unwrap_or(u32::MAX));
+        self.cpu_time().is_none_or(|limit| !super::meter::has_reached(limit - kept.min(limit / 2)))
+    }
+
     /// The proposals for this shard.
     pub fn search(&self) -> Search {
         let Some((kafka, first_version)) = self.kafka.clone() else { return self.campaign.search() };

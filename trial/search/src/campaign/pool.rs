@@ -12,7 +12,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::wire::{WorkerRequest, WorkerResponse};
+use super::{
+    meter,
+    wire::{WorkerRequest, WorkerResponse},
+};
 use crate::shown::ShowPath;
 
 /// How often a waiting thread checks for an interruption.
@@ -59,6 +62,8 @@ pub enum WorkerDeath {
 pub struct WorkerSlot {
     worker_command: WorkerCommand,
     worker: Option<Worker>,
+    /// Whether the runs that it is asked for repeat earlier ones.
+    is_replaying: bool,
 }
 
 struct Worker {
@@ -71,7 +76,15 @@ struct Worker {
 impl WorkerSlot {
     /// Creates an empty slot. The first request starts a process.
     pub fn new(worker_command: WorkerCommand) -> WorkerSlot {
-        WorkerSlot { worker_command, worker: None }
+        WorkerSlot { worker_command, worker: None, is_replaying: false }
+    }
+
+    /// Counts the CPU time of the runs that `work` asks for as that of replays.
+    pub fn replaying<T>(&mut self, work: impl FnOnce(&mut WorkerSlot) -> T) -> T {
+        let was_replaying = std::mem::replace(&mut self.is_replaying, true);
+        let result = work(self);
+        self.is_replaying = was_replaying;
+        result
     }
 
     /// Sends a request and waits for the response, at most for `limit` and while `keeps_waiting` returns true.
@@ -85,10 +98,20 @@ impl WorkerSlot {
             Ok(worker) => worker,
             Err(why) => return WorkerReply::Broken(why),
         };
-        let reply = worker.ask(ask, limit, keeps_waiting);
-        if matches!(reply, WorkerReply::Response(_)) {
-            self.worker = Some(worker);
+        let is_run = matches!(ask, WorkerRequest::Try(..) | WorkerRequest::Branch(_)) && !self.is_replaying;
+        let reply = match is_run {
+            true => worker.ask(ask, limit, keeps_waiting),
+            false => meter::count_replay(worker.child.id(), || worker.ask(ask, limit, keeps_waiting)),
+        };
+        match &reply {
+            WorkerReply::Response(WorkerResponse::Tried(outcome)) if is_run => meter::count_run(outcome.cpu),
+            WorkerReply::Response(_) => {}
+            _ => {
+                meter::reap_orphans();
+                return reply;
+            }
         }
+        self.worker = Some(worker);
         reply
     }
 }

@@ -4,7 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Mutex,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -15,7 +15,7 @@ use super::{
     baseline::{self, Comparison},
     causes::KnownCauses,
     desk::RunExecutor,
-    first_run::FirstRuns,
+    first_run::{self, FirstRuns},
     plan::Plan,
     pool::WorkerCommand,
     summary::{exit_code, summary},
@@ -45,14 +45,14 @@ pub enum CampaignEvent<'a> {
     Finished { run: &'a FinishedRun, seen: &'a CampaignTotals, found: &'a BTreeMap<String, FoundFailure> },
 }
 
-/// Runs the campaign. Returns the failures, by kind, or why a worker could not run. If there are `broken` runs, they
-/// are its only ones.
+/// Runs the campaign. Returns the failures, by kind, or why a worker could not run. A `broken` run is the only one of its
+/// scenario.
 pub fn run(
     plan: &Plan,
     executor: &RunExecutor<'_>,
     findings: &CampaignDir,
     began: Instant,
-    FirstRuns { broken, raced, worker }: FirstRuns,
+    FirstRuns { broken, raced, mut probation, worker }: FirstRuns,
     seen: &mut CampaignTotals,
     report: &mut dyn FnMut(CampaignEvent<'_>),
 ) -> Result<BTreeMap<String, FoundFailure>, String> {
@@ -88,19 +88,22 @@ pub fn run(
             }
         }
     };
-    let going_on = || !interrupt::interrupted() && !enough.load(Ordering::Relaxed);
+    let kinds = AtomicUsize::new(0);
+    let going_on = || {
+        !interrupt::interrupted()
+            && !enough.load(Ordering::Relaxed)
+            && plan.has_cpu_time(kinds.load(Ordering::Relaxed))
+    };
+    let search = (!plan.has_only(&seen.broken)).then(|| plan.search_without(&seen.broken));
     let mut unsaved = BTreeSet::new();
     let mut drafted = Instant::now();
-    let is_new = |kind: &str, seen: &CampaignTotals| {
-        plan.is_new(kind, seen.noticed.get(kind).unwrap_or(&BTreeSet::new()))
-    };
     let mut count = |tried: &FinishedRun, found: &BTreeMap<String, FoundFailure>| {
         seen.add(tried);
         executor.lengths.take_notes().iter().for_each(|note| report(CampaignEvent::FirstRun(note)));
         if let Some(kind) = tried.kind() {
             let is_first = found.get(&kind).is_some_and(|found| found.times == 1);
             if is_first {
-                report(CampaignEvent::Found { kind: &kind, run: tried, is_new: is_new(&kind, seen) });
+                report(CampaignEvent::Found { kind: &kind, run: tried, is_new: is_new(plan, seen, &kind) });
             }
             if let Err((why, repro)) = save_failure(plan, findings, &kind, tried, found)
                 && unsaved.insert(kind.clone())
@@ -110,11 +113,16 @@ pub fn run(
             if is_first {
                 save_draft(plan, executor, findings, seen, found, began.elapsed());
             }
-            if let Some(most) = plan.stop_after
-                && found.keys().filter(|kind| is_new(kind, seen) != Some(false)).count() >= most
-            {
+            let new = new_kinds(plan, seen, found);
+            kinds.store(new, Ordering::Relaxed);
+            if plan.stop_after.is_some_and(|most| new >= most) {
                 enough.store(true, Ordering::Relaxed);
             }
+        }
+        if probation.convicts(plan, tried) && plan.runs_here().is_none_or(|all| all > seen.runs) {
+            seen.broken.insert(tried.scenario.name.clone());
+            enough.fetch_or(plan.has_only(&seen.broken), Ordering::Relaxed);
+            report(CampaignEvent::FirstRun(&first_run::conviction(executor, tried)));
         }
         if drafted.elapsed() > DRAFT_EVERY {
             drafted = Instant::now();
@@ -127,10 +135,9 @@ pub fn run(
         record_failure(run, runs, began.elapsed(), &mut found);
         count(run, &found);
     }
-    if broken.is_empty() {
-        let mut search = plan.search();
+    if let Some(mut search) = search {
         raced.iter().for_each(|name| search.avoid_start_race(name));
-        found = plan.campaign.run_search(search, new_runner, going_on, count);
+        found = plan.campaign.run_search(search, found, new_runner, going_on, count);
     }
     seen.comparison = comparison.lock().map(|mut it| std::mem::take(&mut *it)).unwrap_or_default();
     match trouble.into_inner().ok().flatten() {
@@ -138,6 +145,15 @@ pub fn run(
         Some(why) => Err(why),
         None => Ok(found),
     }
+}
+
+fn is_new(plan: &Plan, seen: &CampaignTotals, kind: &str) -> Option<bool> {
+    plan.is_new(kind, seen.noticed.get(kind).unwrap_or(&BTreeSet::new()))
+}
+
+/// How many kinds of failure were found, without the known ones.
+pub(super) fn new_kinds(plan: &Plan, seen: &CampaignTotals, found: &BTreeMap<String, FoundFailure>) -> usize {
+    found.keys().filter(|kind| is_new(plan, seen, kind) != Some(false)).count()
 }
 
 /// Saves the summary as it is now, so that a campaign that is killed leaves one. It says that the campaign was interrupted.

@@ -13,6 +13,7 @@ use super::{
     desk::RunExecutor,
     examine::ExaminedFailure,
     first_run,
+    meter::{self, Phase},
     plan::Plan,
     regressions::{self, PastFailure},
     runs::{self, CampaignEvent, save_draft},
@@ -61,6 +62,9 @@ impl<'a> Stages<'a> {
         for scenario in &plan.campaign.scenarios {
             trial_sim::simulate::prepare_programs(scenario, &mut |step| note(&format!("{step}\n")));
         }
+        if !past.is_empty() {
+            meter::enter(Phase::Regressions);
+        }
         let past = regressions::run(&executor, past, &plan.all_kept());
         let interesting = plan.corpus_dir.as_ref().map(|_| InterestingRuns::default());
         let seen = CampaignTotals { interesting, past, ..CampaignTotals::default() };
@@ -78,13 +82,18 @@ impl<'a> Stages<'a> {
         save_draft(plan, executor, findings, seen, &self.found, Duration::ZERO);
         let first = first_run::check(plan, executor, &mut |text| report(CampaignEvent::FirstRun(text)));
         let first = first.map_err(|why| (Exit::Internal, why))?;
-        let works = first.broken.is_empty();
-        if works {
-            seen.met = first_run::learn(plan).map_err(|why| (Exit::Inconclusive, why))?;
-        }
+        seen.broken = first.broken.iter().map(|run| run.scenario.name.clone()).collect();
+        let works = !plan.has_only(&seen.broken);
+        seen.met = first_run::learn(plan, &seen.broken).map_err(|why| (Exit::Inconclusive, why))?;
         executor.causes = KnownCauses::default();
+        meter::enter(Phase::Search);
         self.found = runs::run(plan, executor, findings, began, first, seen, report)
             .map_err(|why| (Exit::Internal, why))?;
+        if seen.runs == 0 && !plan.has_cpu_time(0) {
+            report(CampaignEvent::FirstRun(
+                "the CPU time was used up before the search began: raise --cpu-time\n",
+            ));
+        }
         bugs::uncover(&mut self.found, seen, executor, plan, findings, began.elapsed());
         save_draft(plan, executor, findings, seen, &self.found, began.elapsed());
         if let (Some(dir), Some(interesting)) = (&plan.corpus_dir, seen.interesting.take()) {
@@ -94,15 +103,26 @@ impl<'a> Stages<'a> {
         if interrupt::interrupted() || !works {
             executor.shrink = Duration::ZERO;
         }
+        if let Some((limit, now)) = plan.cpu_time().zip(meter::reading(Duration::ZERO)) {
+            let kinds = u32::try_from(runs::new_kinds(plan, seen, &self.found)).unwrap_or(u32::MAX);
+            executor.shrink = executor.shrink.min(limit.saturating_sub(now.total_cpu) / kinds.max(1));
+        }
         Ok(())
+    }
+
+    /// Whether [`Stages::examine`] has time to shrink the failures.
+    pub fn shrinks(&self) -> bool {
+        !self.executor.shrink.is_zero()
     }
 
     /// Confirms, shrinks and saves the failures.
     pub fn examine(self, on_examined: &(dyn Fn(&Bucket) + Sync)) -> (CampaignTotals, Vec<ExaminedFailure>) {
+        meter::enter(Phase::Examination);
         let since = Instant::now();
         let keeps_waiting = || goes_on() || since.elapsed() < GRACE;
         let executor = RunExecutor { keeps_waiting: &keeps_waiting, ..self.executor };
         let examined = executor.examine(self.findings, &self.found, &self.seen, self.plan, on_examined);
+        meter::finish();
         (self.seen, examined)
     }
 }

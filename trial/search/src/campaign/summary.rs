@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use trial_library::exit::Exit;
 use trial_sim::{check::CATALOGUE, simulate::looked_at};
 
-use super::{plan::Plan, totals::CampaignTotals};
+use super::{meter, plan::Plan, totals::CampaignTotals};
 use crate::{
     interrupt,
     report::{
@@ -27,6 +27,9 @@ pub fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: D
         scenarios: ran(plan, seen),
         runs: seen.runs,
         starts: seen.starts.clone(),
+        faults_hit: Some(seen.hits.count),
+        cpu: meter::cpu_time(),
+        broken: seen.broken.clone(),
         simulated_ms: millis(seen.simulated),
         took_ms: millis(took),
         interrupted: interrupt::interrupted(),
@@ -105,9 +108,7 @@ pub fn exit_code(summary: &CampaignSummary) -> Exit {
         () if found || summary.regressed().any(|it| it.verdict == crate::report::Verdict::Fail) => {
             Exit::Failed
         }
-        // Without a single run there is no reason to report success.
-        () if summary.runs == 0 || summary.regressed().next().is_some() => Exit::Inconclusive,
-        () if summary.is_inconclusive() => Exit::Inconclusive,
+        () if summary.regressed().next().is_some() || summary.is_inconclusive() => Exit::Inconclusive,
         () => Exit::Ok,
     }
 }

@@ -10,7 +10,7 @@ use trial_sim::{
     judge::{client::is_client_requirement, served::RequestCounts},
 };
 
-use super::regressions::PastResults;
+use super::{hits::FaultHits, regressions::PastResults};
 use crate::{
     report::campaign::{
         INCONCLUSIVE, NOT_CHECKED, NotHeld, Objection, ScenarioRuns, messages::BucketMessages,
@@ -35,6 +35,10 @@ pub struct CampaignTotals {
     pub comparison: super::baseline::Comparison,
     /// How many were branches.
     pub starts: RunStarts,
+    /// How many faults have hit.
+    pub hits: FaultHits,
+    /// The scenarios whose programs do not work, and that were not tested further.
+    pub broken: BTreeSet<String>,
     /// The simulated time of all runs.
     pub simulated: Duration,
     /// How often each kind of event occurred. Kinds that never occurred are missing.
@@ -72,6 +76,7 @@ impl CampaignTotals {
     pub fn add(&mut self, tried: &FinishedRun) {
         self.runs += 1;
         tried.start.iter().for_each(|it| self.starts.count(it));
+        self.hits.add(tried);
         self.kinds.add(tried);
         self.hidden.add(tried);
         self.simulated += tried.simulated;

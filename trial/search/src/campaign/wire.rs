@@ -107,7 +107,9 @@ pub struct RunOutcome {
     steps: u64,
     simulated: u64,
     took: u64,
-    cpu: u64,
+    /// Where its CPU time went.
+    pub cpu: RunCpu,
+    hits: Vec<u64>,
     /// How it began, if a branch was requested.
     pub start: Option<RunStart>,
     /// The name of the failure's cause, if it needs no explanation.
@@ -132,6 +134,28 @@ pub struct RunOutcome {
     pub is_in_second_cluster: bool,
     /// The run exceeded its time limit.
     too_long: bool,
+}
+
+/// The parts of a run's CPU time. A branch also has what its trunk has used since the previous fork.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct RunCpu {
+    /// The starts of its programs, and `verify`.
+    pub starts: Duration,
+    /// Its programs and Kafka's servers otherwise.
+    pub programs: Duration,
+    /// The simulation and the checks.
+    pub cluster: Duration,
+}
+
+impl RunCpu {
+    pub(crate) fn of(run: &trial_sim::Run) -> RunCpu {
+        let (starts, of_processes) = (run.programs.start_cpu, run.programs.cpu);
+        RunCpu {
+            starts,
+            programs: of_processes.saturating_sub(starts),
+            cluster: run.cpu.saturating_sub(of_processes),
+        }
+    }
 }
 
 /// The coverage of a run.
@@ -174,7 +198,8 @@ impl RunOutcome {
             steps: tried.steps,
             simulated: nanos(tried.simulated),
             took: nanos(tried.took),
-            cpu: nanos(tried.cpu),
+            cpu: findings.cpu,
+            hits: tried.hits.clone(),
             start: None,
             cause: findings.cause.clone(),
             digest: tried.digest.clone(),
@@ -212,7 +237,8 @@ impl RunOutcome {
             steps: self.steps,
             simulated: Duration::from_nanos(self.simulated),
             took: Duration::from_nanos(self.took),
-            cpu: Duration::from_nanos(self.cpu),
+            cpu: self.cpu.starts + self.cpu.programs + self.cpu.cluster,
+            hits: self.hits,
             start: self.start,
             digest: self.digest,
             events,

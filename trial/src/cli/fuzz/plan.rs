@@ -7,7 +7,7 @@ use trial_model::museum::Museum;
 
 use super::{Fuzz, corpus_dir::CorpusDir, kafka, known, pool::WorkerCommand, regressions};
 use crate::{
-    campaign::plan::Plan,
+    campaign::{meter, plan::Plan},
     cli::{
         Exit, Output,
         arguments::SeedArg,
@@ -158,13 +158,13 @@ pub(super) fn canary(plan: &Plan, it: &Fuzz) -> Result<(Campaign, WorkerCommand)
 /// The number of runs and the time after which the campaign ends. `turns` scenarios run in turn.
 fn runs_and_time(it: &Fuzz, turns: u64) -> (Option<u64>, Option<Duration>) {
     let time = it.time.map(|time| time.0).or_else(|| match it.profile {
-        // A number of runs replaces the time of a profile.
-        _ if it.seeds.is_some() => None,
+        // Another limit replaces the time of a profile.
+        _ if it.seeds.is_some() || it.cpu_time.is_some() => None,
         Some(Profile::Pr) => Some(Duration::from_secs(600)),
         Some(Profile::Nightly) => Some(Duration::from_secs(7_200)),
         None => kafka::is_random(it).then_some(Duration::from_secs(600)),
     });
-    let runs = match (it.seeds, time) {
+    let runs = match (it.seeds, time.or(it.cpu_time.map(|time| time.0))) {
         (Some(seeds), _) => Some(seeds.saturating_mul(turns)),
         (None, Some(_)) => None,
         (None, None) => Some(RUNS * turns),
@@ -194,6 +194,12 @@ fn base(it: &Fuzz) -> u64 {
 fn contradiction(it: &Fuzz) -> Result<(), String> {
     if it.time.is_some_and(|time| time.0.is_zero()) {
         return Err("--time must be longer than 0s".into());
+    }
+    if it.cpu_time.is_some_and(|time| time.0.is_zero()) {
+        return Err("--cpu-time must be longer than 0s".into());
+    }
+    if it.cpu_time.is_some() && !meter::can_measure() {
+        return Err("--cpu-time needs /proc, as Linux has it: use --time".into());
     }
     for area in it.areas.0.iter() {
         if let Some((other, why)) = area.excludes.iter().find(|(other, _)| it.areas.0.has(other)) {
@@ -344,6 +350,7 @@ fn what(it: &Fuzz, campaign: &Campaign, new_since: Option<String>) -> CampaignSe
         canary: it.canary,
         runs: (campaign.limits.runs != u64::MAX).then_some(campaign.limits.runs),
         time_ms: campaign.limits.time.map(millis),
+        cpu_time_ms: it.cpu_time.map(|time| millis(time.0).max(1)),
         new_since,
     }
 }

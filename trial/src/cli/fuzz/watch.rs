@@ -1,7 +1,8 @@
-//! Shows the progress of a campaign: a bar on a terminal, otherwise a line every ten seconds.
+//! Shows the phase of a campaign and its cost: a bar on a terminal, otherwise a line now and then.
 
 use std::{
-    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc},
+    thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
 
@@ -9,93 +10,121 @@ use indicatif::{ProgressBar, ProgressStyle};
 use trial_model::event::EventKind;
 
 use crate::{
-    campaign::totals::CampaignTotals,
+    campaign::{
+        meter::{self, Phase, Reading},
+        plan::Plan,
+        totals::CampaignTotals,
+    },
     cli::{Common, Format, Output, progress},
     report::{
-        campaign::Bucket,
+        campaign::{Bucket, cost::seconds},
         words::{clock, counted, grouped, long},
     },
-    search::fuzz::{FinishedRun, FoundFailure},
+    search::fuzz::FinishedRun,
 };
 
 /// The shortest time between two lines of progress, in the first minutes ...
 const EVERY: Duration = Duration::from_secs(10);
+/// ... or if only the times have changed ...
+const UNCHANGED_EVERY: Duration = Duration::from_secs(30);
 /// ... and after `LONG`.
 const LATER_EVERY: Duration = Duration::from_secs(60);
 const LONG: Duration = Duration::from_secs(300);
+/// How often the bar is drawn ...
+const DRAW_EVERY: Duration = Duration::from_millis(200);
+/// ... and how often its CPU time is measured.
+const MEASURE_EVERY: Duration = Duration::from_secs(2);
 /// How many rare kinds of events are shown.
 const RARE: usize = 4;
 
-/// The progress display of a campaign.
+/// The progress display of a campaign. A thread of its own draws it, so it also moves during a long run. Dropping the
+/// value removes the bar.
 pub struct CampaignProgress {
     bar: ProgressBar,
-    /// Print lines instead of a bar.
+    /// Print lines if there is no bar.
     lines: bool,
-    pub began: Instant,
-    /// When the last line was printed.
-    last_line: Instant,
-    /// The number of runs to do; `None` if time limits the campaign.
-    runs: Option<u64>,
-    /// The time limit, if there is one.
+    state: Arc<Mutex<SearchState>>,
+    /// The thread ends when the sender is gone.
+    drawer: Option<(mpsc::Sender<()>, JoinHandle<()>)>,
+}
+
+/// How far the search is.
+#[derive(Clone, Default)]
+struct SearchState {
+    /// Whether the bar may be drawn. Until the plan is made, errors and notes are printed without regard to it.
+    has_plan: bool,
+    most_runs: Option<u64>,
     time: Option<Duration>,
+    cpu_time: Option<Duration>,
+    runs: u64,
+    simulated: Duration,
+    /// The number of kinds of failure.
+    kinds: usize,
+    /// How many of them are confirmed and shrunk.
+    examined: usize,
+    shrinks: bool,
+    rare_events: String,
 }
 
 impl CampaignProgress {
     /// Starts the display.
-    pub fn new(common: &Common, runs: Option<u64>, time: Option<Duration>) -> CampaignProgress {
-        let shown = progress::shown(common);
-        let millis = time.map_or(0, |time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let bar = progress::bar(runs.unwrap_or(millis), shown);
+    pub fn start(common: &Common) -> CampaignProgress {
+        let bar = progress::bar(1_000, progress::shown(common));
         if let Ok(style) = ProgressStyle::with_template("  {bar:20}  {prefix}\n  {wide_msg}") {
             bar.set_style(style.progress_chars("━╸─"));
         }
-        let lines = !shown && !common.quiet && !common.no_progress && common.format != Format::Json;
-        let now = Instant::now();
-        CampaignProgress { bar, lines, began: now, last_line: now, runs, time }
+        let lines = !common.quiet && !common.no_progress && common.format != Format::Json;
+        let state = Arc::<Mutex<SearchState>>::default();
+        let drawer = lines.then(|| {
+            let ((sender, over), bar, state) = (mpsc::channel(), bar.clone(), state.clone());
+            (sender, thread::spawn(move || draw(&bar, &state, &over)))
+        });
+        CampaignProgress { bar, lines, state, drawer }
     }
 
-    /// Shows the state after a run.
-    pub fn tried(
-        &mut self,
-        seen: &CampaignTotals,
-        found: &BTreeMap<String, FoundFailure>,
-        output: &mut Output,
-    ) {
-        let took = self.began.elapsed();
-        if !self.bar.is_hidden() {
-            let at = if self.runs.is_some() {
-                seen.runs
-            } else {
-                u64::try_from(took.as_millis()).unwrap_or(u64::MAX)
-            };
-            self.bar.set_position(at);
-            self.bar.set_prefix(self.counter(seen, found.len(), took));
-            self.bar.set_message(rare(seen));
-        } else if self.lines && self.last_line.elapsed() >= if took > LONG { LATER_EVERY } else { EVERY } {
-            self.last_line = Instant::now();
-            output.note(&format!("  {}\n", self.counter(seen, found.len(), took)));
+    /// Takes the limits of the campaign. From now on, other output needs [`CampaignProgress::aside`].
+    pub fn follow(&self, plan: &Plan) {
+        let mut state = lock(&self.state);
+        (state.most_runs, state.time) = (plan.runs_here(), plan.campaign.limits.time);
+        (state.cpu_time, state.has_plan) = (plan.cpu_time(), true);
+    }
+
+    /// Hides the bar while `print` writes.
+    pub fn aside<T>(&self, print: impl FnOnce() -> T) -> T {
+        self.bar.suspend(print)
+    }
+
+    /// Takes the totals after a run, and the number of kinds of failure.
+    pub fn tried(&self, seen: &CampaignTotals, kinds: usize) {
+        let mut state = lock(&self.state);
+        (state.runs, state.simulated, state.kinds) = (seen.runs, seen.simulated, kinds);
+        // The events are those of the cluster, and say little about programs.
+        if !self.bar.is_hidden() && seen.met.is_empty() {
+            state.rare_events = rare(seen);
         }
     }
 
+    /// Notes whether the failures will be shrunk.
+    pub fn searched(&self, shrinks: bool) {
+        lock(&self.state).shrinks = shrinks;
+    }
+
     /// Prints a kind of failure when it occurs for the first time.
-    pub fn found(&self, kind: &str, tried: &FinishedRun, new: Option<bool>, output: &mut Output) {
+    pub fn found(&self, kind: &str, tried: &FinishedRun, new: Option<bool>) {
         let mark = match new {
             Some(true) => "   new",
             Some(false) => "   known",
             None => "",
         };
         let faults = counted(tried.scenario.faults.len(), "fault");
-        self.line(
-            &format!(
-                " FAIL ×1  {kind:<44} {faults:>9}   {}  seed {:#x}{mark}",
-                tried.scenario.name, tried.seed
-            ),
-            output,
-        );
+        self.line(&format!(
+            " FAIL ×1  {kind:<44} {faults:>9}   {}  seed {:#x}{mark}",
+            tried.scenario.name, tried.seed
+        ));
     }
 
     /// The line for a kind of failure after it was confirmed and shrunk.
-    pub fn examined(bucket: &Bucket) -> String {
+    fn examined(bucket: &Bucket) -> String {
         let how = match &bucket.shrunk {
             Some(cut) if cut.faults < bucket.faults => format!("shrunk {} → {}", bucket.faults, cut.faults),
             _ if !bucket.parts.is_empty() => "not deterministic".into(),
@@ -107,56 +136,150 @@ impl CampaignProgress {
     }
 
     /// Prints a line above the bar, or to standard error if there is no bar.
-    pub fn line(&self, text: &str, output: &mut Output) {
+    pub fn line(&self, text: &str) {
         if !self.bar.is_hidden() {
             self.bar.println(text);
         } else if self.lines {
-            output.note(&format!("{text}\n"));
+            Output::new().note(&format!("{text}\n"));
         }
     }
 
     /// Prints the line for a kind of failure after it was confirmed and shrunk. Any thread may call this.
     pub fn examining(&self, bucket: &Bucket) {
-        if !self.bar.is_hidden() {
-            self.bar.println(CampaignProgress::examined(bucket));
-        } else if self.lines {
-            Output::new().note(&format!("{}\n", CampaignProgress::examined(bucket)));
+        lock(&self.state).examined += 1;
+        self.line(&CampaignProgress::examined(bucket));
+    }
+}
+
+impl Drop for CampaignProgress {
+    fn drop(&mut self) {
+        if let Some((sender, drawer)) = self.drawer.take() {
+            drop(sender);
+            // A panic while drawing must not fail the campaign.
+            let _ = drawer.join();
         }
-    }
-
-    /// The time since the start.
-    pub fn took(&self) -> Duration {
-        self.began.elapsed()
-    }
-
-    /// Removes the bar.
-    pub fn over(&self) {
         self.bar.finish_and_clear();
     }
+}
 
-    fn counter(&self, seen: &CampaignTotals, kinds: usize, took: Duration) -> String {
-        let millis = u64::try_from(took.as_millis()).unwrap_or(u64::MAX).max(1);
-        let all = self.runs.map_or(" runs".into(), |runs| format!("/{}", grouped(runs)));
-        let rate = seen.runs.saturating_mul(1_000) / millis;
-        let simulated = u64::try_from(seen.simulated.as_millis()).unwrap_or(u64::MAX);
-        let eta = self.left(seen.runs, millis).map_or(String::new(), |left| format!("  eta {}", clock(left)));
-        let found = if kinds == 0 { String::new() } else { format!("  {}", counted(kinds, "bucket")) };
-        format!(
-            "{}{all}  {rate} runs/s  {} simulated per s{eta}{found}",
-            grouped(seen.runs),
-            long(simulated.saturating_mul(1_000) / millis)
-        )
+fn lock(state: &Mutex<SearchState>) -> MutexGuard<'_, SearchState> {
+    state.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Draws the bar, or prints the lines, until the campaign is `over`.
+fn draw(bar: &ProgressBar, state: &Mutex<SearchState>, over: &mpsc::Receiver<()>) {
+    let (began, mut last_line, mut last_step) = (Instant::now(), Instant::now(), None);
+    while over.recv_timeout(DRAW_EVERY) == Err(mpsc::RecvTimeoutError::Timeout) {
+        let state = lock(state).clone();
+        let has_bar = state.has_plan && !bar.is_hidden();
+        let Some(now) = meter::reading(if has_bar { MEASURE_EVERY } else { Duration::MAX }) else { return };
+        if has_bar {
+            bar.set_position(state.thousandths(&now));
+            bar.set_prefix(state.cost(&now));
+            bar.set_message([state.counter(&now), state.rare_events].join("  "));
+            continue;
+        }
+        let step = Some((now.phase, state.runs, state.examined));
+        if last_line.elapsed() >= pause(began.elapsed(), step != last_step) {
+            let now = meter::reading(Duration::ZERO).unwrap_or(now);
+            let line = format!("  {}  {}", state.cost(&now), state.counter(&now));
+            Output::new().note(&format!("{}\n", line.trim_end()));
+            (last_line, last_step) = (Instant::now(), step);
+        }
+    }
+}
+
+/// The time between two lines, in a campaign that has taken so long.
+fn pause(took: Duration, has_news: bool) -> Duration {
+    match has_news {
+        _ if took > LONG => LATER_EVERY,
+        true => EVERY,
+        false => UNCHANGED_EVERY,
+    }
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}
+
+impl SearchState {
+    /// The phase and its cost: `the run without faults  40s, 38 CPU s (53 in all)`.
+    fn cost(&self, now: &Reading) -> String {
+        let phase = match now.phase {
+            Phase::Preparation => "preparing the programs",
+            Phase::Regressions => "running past failures",
+            Phase::Canary => "searching for the canary",
+            Phase::FirstRun => "the run without faults",
+            Phase::Learning => "the run that learns what the programs do",
+            Phase::Search if now.is_replaying => "searching, and replaying a run",
+            Phase::Search => "searching",
+            Phase::Examination if self.shrinks => "confirming and shrinking",
+            Phase::Examination => "confirming",
+        };
+        let (cpu, total) = (seconds(millis(now.cpu)), seconds(millis(now.total_cpu)));
+        let cpu = match self.cpu_time {
+            _ if now.total_cpu.is_zero() => String::new(),
+            Some(limit) => format!(", {cpu} CPU s ({total} of {} in all)", seconds(millis(limit))),
+            None if now.total_cpu - now.cpu < Duration::from_secs(1) => format!(", {cpu} CPU s"),
+            None => format!(", {cpu} CPU s ({total} in all)"),
+        };
+        format!("{phase}  {}{cpu}", clock(millis(now.took)))
     }
 
-    /// The estimated remaining time, in milliseconds.
-    fn left(&self, runs: u64, millis: u64) -> Option<u64> {
-        let by_runs = self.runs.and_then(|all| {
-            let left = u128::from(millis) * u128::from(all.saturating_sub(runs)) / u128::from(runs.max(1));
-            u64::try_from(left).ok()
-        });
-        let by_time = self.time.and_then(|time| u64::try_from(time.as_millis()).ok());
-        let by_time = by_time.map(|all| all.saturating_sub(millis));
-        by_runs.into_iter().chain(by_time).min()
+    /// How much of the phase is done, where that can be counted.
+    fn counter(&self, now: &Reading) -> String {
+        match now.phase {
+            Phase::Search => {}
+            Phase::Examination if self.kinds > 0 => {
+                return format!(
+                    "{} of {} done",
+                    self.examined,
+                    counted(self.kinds.max(self.examined), "bucket")
+                );
+            }
+            _ => return String::new(),
+        }
+        let took = millis(now.took).max(1);
+        let all = self.most_runs.map_or(" runs".into(), |runs| format!("/{}", grouped(runs)));
+        let speed = match self.runs.saturating_mul(1_000) / took {
+            _ if self.runs == 0 => String::new(),
+            0..2 => format!("  {} per run", clock(took / self.runs)),
+            rate => {
+                let simulated = long(millis(self.simulated).saturating_mul(1_000) / took);
+                format!("  {rate} runs/s  {simulated} simulated per s")
+            }
+        };
+        let eta = match self.left(now) {
+            None => String::new(),
+            Some(0..1_000) => "  completing the last runs".into(),
+            Some(left) => format!("  eta {}", clock(left)),
+        };
+        let found =
+            if self.kinds == 0 { String::new() } else { format!("  {}", counted(self.kinds, "bucket")) };
+        format!("{}{all}{speed}{eta}{found}", grouped(self.runs))
+    }
+
+    /// The estimated time until the search starts no further run, in milliseconds.
+    fn left(&self, now: &Reading) -> Option<u64> {
+        let took = millis(now.took);
+        let by_pace = |done: u64, left: u64| {
+            u64::try_from((u128::from(took) * u128::from(left)).checked_div(done.into())?).ok()
+        };
+        let by_runs = self.most_runs.and_then(|all| by_pace(self.runs, all.saturating_sub(self.runs)));
+        let by_time = self.time.map(|all| millis(all).saturating_sub(took));
+        let by_cpu =
+            self.cpu_time.and_then(|all| by_pace(millis(now.cpu), millis(all.saturating_sub(now.total_cpu))));
+        [by_runs, by_time, by_cpu].into_iter().flatten().min()
+    }
+
+    /// The position of the bar.
+    fn thousandths(&self, now: &Reading) -> u64 {
+        let took = millis(now.took);
+        match (now.phase, self.left(now)) {
+            (Phase::Search, Some(left)) => took * 1_000 / took.saturating_add(left).max(1),
+            (Phase::Examination, _) => 1_000,
+            _ => 0,
+        }
     }
 }
 
@@ -199,24 +322,33 @@ mod tests {
         assert!(text.starts_with(&expected) && text.contains(" 12k"), "unexpected output:\n{text}");
     }
 
+    fn searching(took: u64, cpu: u64, total_cpu: u64) -> Reading {
+        let [took, cpu, total_cpu] = [took, cpu, total_cpu].map(Duration::from_secs);
+        Reading { phase: Phase::Search, took, cpu, total_cpu, is_replaying: false }
+    }
+
+    fn after(runs: u64) -> SearchState {
+        SearchState { runs, most_runs: Some(400), ..SearchState::default() }
+    }
+
     #[test]
-    fn the_remaining_time_is_estimated() {
-        let watch = |runs, time| CampaignProgress {
-            bar: ProgressBar::hidden(),
-            lines: false,
-            began: Instant::now(),
-            last_line: Instant::now(),
-            runs,
-            time,
-        };
-        assert_eq!(watch(Some(400), None).left(100, 1_000), Some(3_000));
-        assert_eq!(watch(None, Some(Duration::from_secs(60))).left(100, 1_000), Some(59_000));
-        assert_eq!(watch(Some(400), Some(Duration::from_secs(2))).left(100, 1_000), Some(1_000));
-        let seen =
-            CampaignTotals { runs: 100, simulated: Duration::from_secs(2_000), ..CampaignTotals::default() };
-        assert_eq!(
-            watch(Some(400), None).counter(&seen, 1, Duration::from_secs(2)),
-            "100/400  50 runs/s  16 min simulated per s  eta 6.0s  1 bucket"
-        );
+    fn the_nearest_limit_gives_the_remaining_time() {
+        let (now, minute) = (searching(30, 20, 50), Some(Duration::from_secs(60)));
+        assert_eq!(after(100).left(&now), Some(90_000));
+        assert_eq!(SearchState { time: minute, ..after(100) }.left(&now), Some(30_000));
+        assert_eq!(SearchState { cpu_time: minute, ..after(100) }.left(&now), Some(15_000));
+        let fast = SearchState { simulated: Duration::from_secs(2_000), kinds: 1, ..after(100) };
+        let expected = "100/400  50 runs/s  16 min simulated per s  eta 6.0s  1 bucket";
+        assert_eq!(fast.counter(&searching(2, 2, 2)), expected);
+    }
+
+    #[test]
+    fn slow_runs_show_no_zeros() {
+        let now = searching(90, 85, 140);
+        assert_eq!(after(0).cost(&now), "searching  1m30s, 85 CPU s (140 in all)");
+        assert_eq!(after(0).counter(&now), "0/400");
+        assert_eq!(after(2).counter(&now), "2/400  45s per run  eta 4h58m");
+        let late = SearchState { time: Some(Duration::from_secs(60)), ..after(2) };
+        assert_eq!(late.counter(&now), "2/400  45s per run  completing the last runs");
     }
 }

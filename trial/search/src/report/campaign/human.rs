@@ -18,6 +18,7 @@ const ENOUGH_RUNS: u64 = 100;
 /// directory that contains the buckets.
 pub fn text(summary: &CampaignSummary, place: impl AsRef<Path>) -> String {
     let mut text = head(summary);
+    text.extend(super::cost::lines(summary).iter().map(|line| format!("  {line}\n")));
     for objection in summary
         .request_lines()
         .into_iter()

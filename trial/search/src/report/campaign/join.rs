@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Bucket, CampaignSummary, ScenarioRuns, base_text};
+use super::{Bucket, CampaignSummary, ScenarioRuns, base_text, cost::CpuTime};
 use crate::search::one_bug::KindsSeen;
 
 /// Why summaries cannot be joined, as a message.
@@ -37,6 +37,8 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
     (whole.runs, whole.simulated_ms, whole.took_ms) = (0, 0, 0);
     (whole.interrupted, whole.exit) = (false, 0);
     whole.starts = Default::default();
+    whole.faults_hit = parts.iter().map(|(_, part)| part.faults_hit).sum();
+    whole.cpu = parts.iter().try_fold(CpuTime::default(), |sum, (_, part)| Some(sum.plus(part.cpu?)));
     whole.events.clear();
     whole.assertions.clear();
     whole.regressions.clear();
@@ -53,6 +55,7 @@ pub fn join(parts: &[(String, CampaignSummary)]) -> Result<(CampaignSummary, Vec
         whole.exit = worse(whole.exit, part.exit);
         whole.regressions.extend(part.regressions.iter().cloned());
         whole.starts.add(&part.starts);
+        whole.broken.extend(part.broken.iter().cloned());
         for (kind, count) in &part.events {
             *whole.events.entry(kind.clone()).or_default() += count;
         }
@@ -87,7 +90,8 @@ fn same_campaign(
     let limit = |it: &CampaignSummary| {
         let runs = it.what.runs.map(|runs| format!("{runs} runs"));
         let time = it.what.time_ms.map(|time| format!("{time} ms"));
-        runs.into_iter().chain(time).collect::<Vec<_>>().join(", ")
+        let cpu_time = it.what.cpu_time_ms.map(|time| format!("{time} CPU ms"));
+        runs.into_iter().chain(time).chain(cpu_time).collect::<Vec<_>>().join(", ")
     };
     let settings = [
         ("base", base_text(one.what.base), base_text(other.what.base)),
@@ -273,6 +277,7 @@ mod tests {
             &(|it: &mut CampaignSummary| it.of = 5) as &dyn Fn(&mut CampaignSummary),
             &|it| it.what.runs = Some(9),
             &|it| it.what.time_ms = Some(9),
+            &|it| it.what.cpu_time_ms = Some(9),
             &|it| it.what.scenarios[0].1 = "5678".into(),
             &|it| it.what.strategy = "swarm".into(),
             &|it| it.what.canary = true,

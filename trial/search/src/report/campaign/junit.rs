@@ -132,6 +132,10 @@ fn of_campaign(summary: &CampaignSummary) -> Vec<TestCase> {
     if summary.runs == 0 {
         undecided("runs", "there was no run");
     }
+    if !summary.broken.is_empty() && summary.counted().next().is_none() {
+        let names: Vec<&str> = summary.broken.iter().map(String::as_str).collect();
+        undecided("programs", &format!("the programs of {} do not work without faults", names.join(", ")));
+    }
     // The summary of a single shard has not been merged with the others yet, so they are not missing.
     if summary.shards.len() > 1 && !missing.is_empty() {
         undecided("shards", &format!("missing: shard {} of {}", missing.join(", "), summary.of));

@@ -4,6 +4,7 @@ mod join;
 pub mod github;
 pub mod human;
 pub mod starts;
+pub mod cost;
 pub mod junit;
 pub mod markdown;
 pub mod messages;
@@ -98,6 +99,15 @@ pub struct CampaignSummary {
     /// How many runs were branches.
     #[serde(default, skip_serializing_if = "starts::RunStarts::is_empty")]
     pub starts: starts::RunStarts,
+    /// How many faults have hit a node or a link. A fault that several runs share counts once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub faults_hit: Option<u64>,
+    /// Where the CPU time went. `None` if it was not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu: Option<cost::CpuTime>,
+    /// The scenarios whose programs do not work even without faults, and that were not tested further.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub broken: BTreeSet<String>,
     /// Descriptions of the situations that no run reached.
     pub unreached: Vec<String>,
     /// The kinds of failure, in the order of [`rank`](Self::rank).
@@ -136,6 +146,9 @@ pub struct CampaignSettings {
     pub runs: Option<u64>,
     /// The time limit of each shard, in milliseconds.
     pub time_ms: Option<u64>,
+    /// The limit of each shard's CPU time, in milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu_time_ms: Option<u64>,
     /// The file, directory or git revision whose known failures do not count, as given by `--new-since`.
     pub new_since: Option<String>,
 }
@@ -423,9 +436,11 @@ impl CampaignSummary {
         format!("{text} ({} known, in {})", known.len(), counted(many(runs), "run"))
     }
 
-    /// Whether most runs of a scenario have tested nothing.
+    /// Whether nothing ran, a scenario does not work, or most of its runs have tested nothing.
     pub(crate) fn is_inconclusive(&self) -> bool {
-        self.scenarios.iter().any(ScenarioRuns::is_inconclusive)
+        self.runs == 0 && !self.interrupted
+            || !self.broken.is_empty()
+            || self.scenarios.iter().any(ScenarioRuns::is_inconclusive)
     }
 
     /// What stands against the runs that passed, each with the name of the scenario: `10 of 10 runs of outage pass although
@@ -702,6 +717,7 @@ mod tests {
                 canary: false,
                 runs: Some(2_000),
                 time_ms: None,
+                cpu_time_ms: None,
                 new_since: None,
             },
             of: 4,
@@ -718,6 +734,9 @@ mod tests {
             unreached: vec!["no broker is up".into()],
             assertions: BTreeMap::new(),
             starts: Default::default(),
+            faults_hit: None,
+            cpu: None,
+            broken: BTreeSet::new(),
             buckets: vec![bucket],
             kinds: KindsSeen::default(),
             exit: 1,

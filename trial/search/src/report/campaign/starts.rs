@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 use trial_model::printable::printable;
 use trial_sim::simulate::branches::RunStart;
 
+/// Why a run between two families starts afresh. Every longer campaign has such runs.
+pub(crate) const TESTS_THE_START: &str = "some runs test the start itself";
+
 /// How the runs with programs or Apache Kafka began.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunStarts {
@@ -37,11 +40,11 @@ impl RunStarts {
         }
     }
 
-    /// `15 of 16 runs branched off a shared start; 1 did not: ...`
+    /// `15 of 16 runs branched off a shared start; 1 did not: ...`. `None` if all runs have branched that should.
     pub fn sentence(&self) -> Option<String> {
         let all = self.branches + self.fresh.values().sum::<u64>();
         let fresh = self.fresh.iter().map(|(why, runs)| format!("; {runs} did not: {}", printable(why)));
-        (all > 1).then(|| {
+        (all > 1 && self.fresh.keys().any(|why| why != TESTS_THE_START)).then(|| {
             format!("{} of {all} runs branched off a shared start{}", self.branches, String::from_iter(fresh))
         })
     }

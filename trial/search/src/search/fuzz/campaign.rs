@@ -30,6 +30,7 @@ use trial_sim::{check::Violation, judge::excuse::Excused};
 
 use crate::search::simulate;
 use crate::{
+    campaign::{hits, wire::RunCpu},
     explain::LaterFailure,
     report::campaign::{RUN_CRASH, RUN_DIFFERS, RUN_MEMORY, RUN_TIMEOUT},
     scenario::Scenario,
@@ -123,6 +124,8 @@ pub struct FinishedRun {
     pub took: Duration,
     /// How much processor time it took.
     pub cpu: Duration,
+    /// A hash for each fault that has hit a node or a link.
+    pub hits: Vec<u64>,
     /// Whether it was a branch. `None` without real processes.
     pub start: Option<trial_sim::simulate::branches::RunStart>,
     /// Its trace digest; empty if the run ended its process.
@@ -167,6 +170,8 @@ pub struct Findings {
     pub is_in_second_cluster: bool,
     /// See [`obvious_cause`].
     pub cause: Option<String>,
+    /// Where the CPU time of the run went.
+    pub cpu: RunCpu,
 }
 
 /// The cause, if a program's failure is all that went wrong. An explanation would repeat the run, and give this name.
@@ -387,6 +392,7 @@ impl Campaign {
                     against.extend(run.programs.is_unchecked.then(|| (NOT_CHECKED.into(), UNCHECKED.into())))
                 }
             }
+            let cpu = RunCpu::of(&run);
             let finished = FinishedRun {
                 index: proposal.index,
                 seed,
@@ -396,6 +402,7 @@ impl Campaign {
                 simulated: run.ended.since(Instant::ZERO),
                 took: began.elapsed(),
                 cpu: run.cpu,
+                hits: hits::of_run(&run),
                 start: None,
                 digest: run.digest.hex(),
                 met: met.map(|it| it.seen(&run)),
@@ -412,7 +419,7 @@ impl Campaign {
             let is_in_second_cluster =
                 run.violations.first().is_some_and(|it| it.said(Label::Cluster).is_some());
             let cause = obvious_cause(&run.violations).filter(|_| scenario.expect.violated().is_empty());
-            (finished, Findings { all: findings, is_in_second_cluster, cause })
+            (finished, Findings { all: findings, is_in_second_cluster, cause, cpu })
         };
         (options, finish)
     }
@@ -462,13 +469,14 @@ impl Campaign {
         going_on: impl Fn() -> bool + Sync,
         tried: impl FnMut(&FinishedRun, &BTreeMap<String, FoundFailure>),
     ) -> BTreeMap<String, FoundFailure> {
-        self.run_search(self.search(), hands, going_on, tried)
+        self.run_search(self.search(), BTreeMap::new(), hands, going_on, tried)
     }
 
-    /// Like `run_by`, with the proposals of `search`.
+    /// Like `run_by`, with the proposals of `search`, and the failures that are `found` already.
     pub(crate) fn run_search<H: FnMut(&Proposal) -> Option<FinishedRun>>(
         &self,
         search: Search,
+        mut found: BTreeMap<String, FoundFailure>,
         hands: impl Fn() -> H + Sync,
         going_on: impl Fn() -> bool + Sync,
         mut tried: impl FnMut(&FinishedRun, &BTreeMap<String, FoundFailure>),
@@ -477,7 +485,6 @@ impl Campaign {
         let search = search.shared();
         let enough = AtomicBool::new(false);
         let (sender, receiver) = mpsc::channel::<FinishedRun>();
-        let mut found = BTreeMap::new();
         std::thread::scope(|scope| {
             for _ in 0..self.jobs.max(1) {
                 let sender = sender.clone();

@@ -108,6 +108,7 @@ mod tests {
             simulated: Duration::ZERO,
             took: Duration::ZERO,
             cpu: Duration::ZERO,
+            hits: Vec::new(),
             start: None,
             digest: String::new(),
             events: BTreeMap::new(),
