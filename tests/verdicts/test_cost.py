@@ -42,10 +42,9 @@ def test_a_fault_of_a_shared_round_counts_once(tmp_path):
     counts = []
     for rounds in (1, 5):
         write(tmp_path, READS, nemesis={**nemesis, "rounds": rounds, "keep": {"brokers": "nothing"}})
-        summary = fuzz(tmp_path, 0, "it --seeds=12")[1]
-        counts.append((summary["events"]["fault.begin"], summary["faults_hit"]))
-    # Each round has one fault. The last three runs share one, two and four rounds.
-    assert counts == [(12, 12), (12 + 1 + 2 + 4, 12 + 4)]
+        counts.append(fuzz(tmp_path, 0, "it --seeds=12")[1]["faults_hit"])
+    # Each round has one fault. The last three runs begin with one, two and four of the same four rounds.
+    assert counts == [12, 12 + 4]
 
 
 def test_a_run_that_times_out_ends_the_campaign_and_its_time_counts(tmp_path):

@@ -99,6 +99,7 @@ pub fn run(
     let mut drafted = Instant::now();
     let mut count = |tried: &FinishedRun, found: &BTreeMap<String, FoundFailure>| {
         seen.add(tried);
+        seen.hits.add(tried, &plan.campaign.scenarios);
         executor.lengths.take_notes().iter().for_each(|note| report(CampaignEvent::FirstRun(note)));
         if let Some(kind) = tried.kind() {
             let is_first = found.get(&kind).is_some_and(|found| found.times == 1);

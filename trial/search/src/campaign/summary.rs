@@ -27,7 +27,7 @@ pub fn summary(plan: &Plan, seen: &CampaignTotals, buckets: Vec<Bucket>, took: D
         scenarios: ran(plan, seen),
         runs: seen.runs,
         starts: seen.starts.clone(),
-        faults_hit: Some(seen.hits.count),
+        faults_hit: Some(seen.hits.count()),
         cpu: meter::cpu_time(),
         broken: seen.broken.clone(),
         simulated_ms: millis(seen.simulated),

@@ -76,7 +76,6 @@ impl CampaignTotals {
     pub fn add(&mut self, tried: &FinishedRun) {
         self.runs += 1;
         tried.start.iter().for_each(|it| self.starts.count(it));
-        self.hits.add(tried);
         self.kinds.add(tried);
         self.hidden.add(tried);
         self.simulated += tried.simulated;

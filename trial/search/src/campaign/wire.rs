@@ -109,7 +109,7 @@ pub struct RunOutcome {
     took: u64,
     /// Where its CPU time went.
     pub cpu: RunCpu,
-    hits: Vec<u64>,
+    hits: Vec<Duration>,
     /// How it began, if a branch was requested.
     pub start: Option<RunStart>,
     /// The name of the failure's cause, if it needs no explanation.

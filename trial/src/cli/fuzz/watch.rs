@@ -240,7 +240,10 @@ impl SearchState {
             _ => return String::new(),
         }
         let took = millis(now.took).max(1);
-        let all = self.most_runs.map_or(" runs".into(), |runs| format!("/{}", grouped(runs)));
+        let runs = match self.most_runs {
+            Some(all) => format!("{}/{}", grouped(self.runs), grouped(all)),
+            None => counted(usize::try_from(self.runs).unwrap_or(usize::MAX), "run"),
+        };
         let speed = match self.runs.saturating_mul(1_000) / took {
             _ if self.runs == 0 => String::new(),
             0..2 => format!("  {} per run", clock(took / self.runs)),
@@ -256,7 +259,7 @@ impl SearchState {
         };
         let found =
             if self.kinds == 0 { String::new() } else { format!("  {}", counted(self.kinds, "bucket")) };
-        format!("{}{all}{speed}{eta}{found}", grouped(self.runs))
+        format!("{runs}{speed}{eta}{found}")
     }
 
     /// The estimated time until the search starts no further run, in milliseconds.

@@ -124,8 +124,8 @@ pub struct FinishedRun {
     pub took: Duration,
     /// How much processor time it took.
     pub cpu: Duration,
-    /// A hash for each fault that has hit a node or a link.
-    pub hits: Vec<u64>,
+    /// When each fault began that has hit a node or a link, in the scenario's time.
+    pub hits: Vec<Duration>,
     /// Whether it was a branch. `None` without real processes.
     pub start: Option<trial_sim::simulate::branches::RunStart>,
     /// Its trace digest; empty if the run ended its process.
