@@ -94,6 +94,7 @@ impl<'a> Stages<'a> {
                 "the CPU time was used up before the search began: raise --cpu-time\n",
             ));
         }
+        meter::enter(Phase::Examination);
         bugs::uncover(&mut self.found, seen, executor, plan, findings, began.elapsed());
         save_draft(plan, executor, findings, seen, &self.found, began.elapsed());
         if let (Some(dir), Some(interesting)) = (&plan.corpus_dir, seen.interesting.take()) {
@@ -117,7 +118,6 @@ impl<'a> Stages<'a> {
 
     /// Confirms, shrinks and saves the failures.
     pub fn examine(self, on_examined: &(dyn Fn(&Bucket) + Sync)) -> (CampaignTotals, Vec<ExaminedFailure>) {
-        meter::enter(Phase::Examination);
         let since = Instant::now();
         let keeps_waiting = || goes_on() || since.elapsed() < GRACE;
         let executor = RunExecutor { keeps_waiting: &keeps_waiting, ..self.executor };
