@@ -15,6 +15,7 @@
 //! - `snapshot`: a process as a debugger sees it, and copies of it.
 //! - `trunk`: forks of the whole simulator, with its machines.
 //! - `disk`: the faults of a machine's disk.
+//! - `jar`: reads and writes the jars of JVMs.
 
 #![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
@@ -30,6 +31,7 @@ mod sockets;
 mod mounts;
 mod files;
 mod disk;
+mod jar;
 mod strace;
 mod symbols;
 mod snapshot;
@@ -40,6 +42,7 @@ use std::net::SocketAddrV4;
 pub use affinity::on_one_cpu;
 pub use container::{Container, Volume, VolumeSource};
 pub use disk::{Disk, DiskFault};
+pub use jar::{Jar, JarEntry};
 pub use launch::{Launch, ServerLaunch};
 pub use machine::cpu::ProgramCpu;
 pub use machine::{
@@ -47,6 +50,7 @@ pub use machine::{
     command::{CommandPipes, CommandState},
     debugger::{Debugger, Execution, Tracee},
     exec::{ExecId, ExecOutput},
+    rewriting::{Invocation, Rewriter, SeenFiles},
     stalls::{StallFault, Stalls, ThreadStall},
 };
 pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSink};

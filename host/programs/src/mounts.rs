@@ -56,6 +56,10 @@ fn of_kernel() -> Vec<Mount> {
     table
 }
 
+fn shown(stage: &Stage) -> impl Iterator<Item = Mount> {
+    stage.files.shown.iter().map(|(seen, real)| Mount(seen.clone(), Source::Real(real.clone())))
+}
+
 /// Nothing of the real machine shows. As in Docker, `/tmp` and `/run` are those of the image.
 pub fn of_image(image: &Arc<Image>, stage: &Stage, own: &Path) -> Vec<Mount> {
     let root = Source::Image { mirror: own.join("image"), image: image.clone() };
@@ -65,6 +69,7 @@ pub fn of_image(image: &Arc<Image>, stage: &Stage, own: &Path) -> Vec<Mount> {
             .map(|seen| mount(seen, Source::Real(inside(&stage.root, seen.as_ref())))),
     );
     table.push(mount("/etc/hostname", Source::Real(own.join("hostname"))));
+    table.extend(shown(stage));
     table
 }
 
@@ -107,8 +112,7 @@ pub fn table(
         .filter_map(in_tmp)
         .filter(|it| it.file_name().is_some_and(|it| it != "tmp") && it.exists());
     table.extend(needed.collect::<BTreeSet<_>>().into_iter().map(|it| Mount(it.clone(), Source::Real(it))));
-    table
-        .extend(stage.files.shown.iter().map(|(seen, real)| Mount(seen.clone(), Source::Real(real.clone()))));
+    table.extend(shown(stage));
 
     if let Some(server) = &launch.server {
         let mut directories: Vec<Mount> = server.private.iter().map(|seen| private(seen, 0o755)).collect();

@@ -139,14 +139,15 @@ impl Stage {
         self.files.is_hidden(real, real.file_name().unwrap_or_default().as_encoded_bytes(), true)
     }
 
-    /// Shows a real file at another path to the machines without an image. It is none of the files that they have read.
+    /// Shows a real file or directory at another path, from the next start of a machine on. It is none of the files that they have read.
     pub fn show(&mut self, seen: PathBuf, real: PathBuf) {
         self.files.shown.insert(seen, real);
     }
 
-    /// The real directories in which programs may have looked for a file.
-    pub fn directories_searched(&self) -> BTreeSet<PathBuf> {
-        self.files.lower_directories().filter(|it| !it.starts_with(&self.root)).cloned().collect()
+    /// The real paths that programs have looked for in the user's directories, and the symlinks that they have met elsewhere.
+    /// A last component `*` stands for all names of a directory, and `*.jar` for those with that ending.
+    pub fn paths_sought(&self) -> BTreeSet<PathBuf> {
+        self.files.paths_sought().filter(|it| !it.starts_with(&self.root)).collect()
     }
 
     /// The files that programs have read or executed, and that were there before the run. Those of the folder count from it.
@@ -154,7 +155,9 @@ impl Stage {
         self.files
             .read
             .iter()
-            .filter(|path| !path.starts_with(&self.root) && self.files.shown.values().all(|it| it != *path))
+            .filter(|path| {
+                !path.starts_with(&self.root) && self.files.shown.values().all(|it| !path.starts_with(it))
+            })
             .map(|path| path.strip_prefix(&self.folder).unwrap_or(path).to_owned())
             .collect()
     }

@@ -6,6 +6,7 @@
 //! - `inputs`: the samples and templates that clients send.
 //! - `programs`: the user's own programs.
 //! - `kafka`: Apache Kafka's own servers.
+//! - `cache`: keeps what depends only on unchanged files.
 //! - `machines`: what a run asks of both.
 //! - `unavailable`: takes their place where they cannot run.
 //! - `judging`: what they ask and tell the judge.
@@ -15,6 +16,7 @@
 //! - `contacts`: the names and services that a program has used.
 //! - `hang`: a moment at which a program hangs.
 //! - `stall`: a stall of one of its threads.
+//! - `tuning`: what Trial adds to its JVMs.
 //! - `unready`: a program that never gets ready.
 
 #[cfg(feature = "wire")]
@@ -23,6 +25,8 @@ mod inputs;
 mod programs;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod kafka;
+#[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod cache;
 #[cfg_attr(
     not(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
     path = "unavailable.rs"
@@ -37,6 +41,7 @@ pub mod containers;
 pub mod contacts;
 pub mod hang;
 pub mod stall;
+pub mod tuning;
 mod unready;
 
 use trial_model::time::Instant;

@@ -7,6 +7,7 @@ use trial_world::World;
 
 use super::{ProgramOutcome, kafka::Cluster, programs::Programs};
 pub use super::{
+    cache::cached_result,
     kafka::{add_kafka, missing_lines, prepare_kafka},
     programs::{add_programs, follow_input, on_hang, on_stall, prepare_programs},
 };

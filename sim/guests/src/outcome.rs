@@ -2,7 +2,7 @@
 
 use trial_model::{time::Instant, units::NodeId};
 
-use super::{contacts, hang, stall, unready};
+use super::{contacts, hang, stall, tuning, unready};
 
 /// What is known of the user's programs, and of Apache Kafka's servers, at the end of a run.
 #[derive(Debug, Default)]
@@ -46,6 +46,10 @@ pub struct ProgramOutcome {
     pub notes: Vec<String>,
     /// The files that they have read. Relative paths count from the scenario's folder.
     pub files_read: std::collections::BTreeSet<std::path::PathBuf>,
+    /// The other real paths on which the run depends, such as those that were looked for and not found.
+    pub paths_sought: std::collections::BTreeSet<std::path::PathBuf>,
+    /// What Trial has added to the JVMs of each program.
+    pub tuned_jvms: std::collections::BTreeMap<String, tuning::JvmTuning>,
     /// The names and services that each instance has used.
     pub contacts: std::collections::BTreeMap<String, contacts::Contacts>,
     /// Why the files that they have written could not be kept.

@@ -22,7 +22,7 @@ pub struct Stall {
 }
 
 /// How a program uses threads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ThreadUsage {
     /// Whether it has started a thread.
     pub has_several: bool,

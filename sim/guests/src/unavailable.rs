@@ -29,6 +29,15 @@ pub fn add_programs(
 /// There is nothing to prepare.
 pub fn prepare_programs(_: &Scenario, _: WarmUpWorld, _: &mut dyn FnMut(&str)) {}
 
+/// Nothing is kept.
+pub fn cached_result(
+    _: &str,
+    _: &Scenario,
+    run: impl FnOnce() -> Option<(Vec<u8>, ProgramOutcome)>,
+) -> Option<Vec<u8>> {
+    Some(run()?.0)
+}
+
 /// There is no input to follow.
 pub fn follow_input(_: &mut World, _: String) {}
 

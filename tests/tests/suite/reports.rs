@@ -59,6 +59,7 @@ fn passed() -> Summary {
         after_loss: Vec::new(),
         assertions: Default::default(),
         files_read: Default::default(),
+        tuned_jvms: Default::default(),
         of_programs: Default::default(),
         requests: Vec::new(),
         format: FORMAT,

@@ -166,6 +166,8 @@ const MOVED: &[(&str, &str)] = &[
     ("sim/world/src/", "sim/src/world/"),
     ("sim/guests/src/programs/services/stub/mod.rs", "sim/src/world/programs/services/stub.rs"),
     ("sim/guests/src/programs/services/stub/routes.rs", "model/host/services/src/stub.rs"),
+    ("sim/guests/src/programs/jvm/", "sim/src/world/programs/classes/"),
+    ("sim/guests/src/cache.rs", "sim/src/world/programs/classes/cache.rs"),
     ("sim/guests/src/", "sim/src/world/"),
     ("sim/scenario/src/family.rs", "sim/src/family.rs"),
     ("sim/scenario/src/words.rs", "sim/src/words.rs"),

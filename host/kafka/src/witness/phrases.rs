@@ -149,7 +149,7 @@ impl Installation {
             if name.starts_with("kafka")
                 && !["kafka-clients", "kafka-streams"].iter().any(|it| name.starts_with(it))
             {
-                let classes = fs::read(path).ok().and_then(|it| jar::texts(&it));
+                let classes = jar::texts(path);
                 let classes = classes.ok_or(format!("{} cannot be read as a jar", path.to_string_lossy()))?;
                 missing.retain(|it| !classes.iter().any(|class| it.is_in(class)));
             }

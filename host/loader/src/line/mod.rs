@@ -200,6 +200,8 @@ structs! {
         splits_output: bool,
         /// Whether it sends `Executes`.
         has_debugger: bool,
+        /// The name of a program's file for which it sends `Executes` in any case. It may be empty.
+        rewritten_program: Vec<u8>,
         /// The real paths of its three standard streams, if it is a command of the user.
         streams: Vec<Vec<u8>>,
     }
@@ -269,7 +271,8 @@ enums! {
         9 Obeyed { data: Vec<u8> },
 
         /// A new program is about to be loaded. The reply has its arguments, and 1 if it is traced.
-        13 Executes { path: Vec<u8>, arguments: Vec<Vec<u8>> },
+        /// Only `Setup::rewritten_program` has a working directory and variables.
+        13 Executes { path: Vec<u8>, arguments: Vec<Vec<u8>>, directory: Vec<u8>, environment: Vec<Vec<u8>> },
         /// A traced process takes orders until an empty turn comes.
         14 Halted { why: Halt },
         /// A thread waits for the first of `Setup::streams`. `Rest` follows. No reply.

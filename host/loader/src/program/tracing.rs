@@ -24,9 +24,17 @@ impl Tracing {
 }
 
 impl Process {
-    /// Lets the debugger change the arguments of a new program, and halt it before its first instruction.
-    pub fn announce_program(&mut self, path: &[u8], arguments: &mut Vec<Vec<u8>>) {
-        let message = Message::Executes { path: path.into(), arguments: arguments.clone() };
+    /// Lets the simulator change the arguments of a new program. A debugger may halt it before its first instruction.
+    pub fn announce_program(&mut self, path: &[u8], arguments: &mut Vec<Vec<u8>>, environment: &[Vec<u8>]) {
+        let is_rewritten =
+            path.rsplit(|byte| *byte == b'/').next() == Some(&self.setup.rewritten_program[..]);
+        let (directory, environment) = match is_rewritten {
+            true => (self.working_directory().unwrap_or_default(), environment.into()),
+            false if self.setup.has_debugger => Default::default(),
+            false => return,
+        };
+        let message =
+            Message::Executes { path: path.into(), arguments: arguments.clone(), directory, environment };
         let Ok(reply) = self.line.reply_to(message, None) else { return };
         *arguments = Field::read(&mut &reply.data[..]).unwrap_or_default();
         self.tracing = match reply.result {

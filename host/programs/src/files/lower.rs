@@ -60,12 +60,6 @@ impl FileSystem {
         })
     }
 
-    /// The real directories that have got an inode.
-    pub fn lower_directories(&self) -> impl Iterator<Item = &PathBuf> {
-        let directories = self.inodes.values().filter(|it| it.status.kind() == S_IFDIR);
-        directories.filter_map(|it| Some(&it.lower.as_ref()?.real))
-    }
-
     fn leads_to_hidden(&self, real: &Path) -> bool {
         self.hidden.iter().any(|it| as_bytes(it).starts_with(as_bytes(real)) && it.starts_with(real))
     }

@@ -8,6 +8,7 @@
 //! - `volumes`: the volumes and bind mounts of a container.
 //! - `lower`, `relocation`: the real files from before the run, without the paths and times of one checkout.
 //! - `upper`: the real files of the run.
+//! - `sought`: the real paths that a run has looked for.
 //! - `requests`: which function carries out which request.
 //! - `names`, `attributes`, `contents`: the calls that change files.
 //! - `descriptions`, `inotify`: open files with their locks, and watches.
@@ -21,6 +22,7 @@ mod volumes;
 mod lower;
 mod relocation;
 mod upper;
+mod sought;
 mod requests;
 mod names;
 mod attributes;
@@ -103,11 +105,13 @@ pub struct FileSystem {
     pub write_back: u64,
     /// Real paths that do not show.
     pub hidden: Vec<PathBuf>,
-    /// Real files that Trial has made, by the paths at which machines see them.
+    /// Real files and directories that Trial has made, by the paths at which machines see them.
     pub shown: BTreeMap<PathBuf, PathBuf>,
     pub relocation: Relocation,
     /// The real files from before the run that were opened.
     pub read: BTreeSet<PathBuf>,
+    /// The names that were looked up in each real directory of the user, with its path.
+    sought: BTreeMap<u64, (PathBuf, BTreeSet<Vec<u8>>)>,
     pub generation: u64,
     pub caller: Caller,
     /// Those of the caller.

@@ -75,9 +75,12 @@ impl FileSystem {
         }
         let (inode, done) = (at.existing(), |()| FileOutcome::Done);
         match action {
-            Shortcut => Ok(self
-                .shortcut(inode?)
-                .map_or(FileOutcome::Done, |shortcut| FileOutcome::Shortcut { shortcut })),
+            Shortcut => {
+                let Some(shortcut) = self.shortcut(inode?) else { return Ok(FileOutcome::Done) };
+                // The process now looks up names without the simulator.
+                self.note_sought(inode?, b"*");
+                Ok(FileOutcome::Shortcut { shortcut })
+            }
             Stat => Ok(FileOutcome::Status { status: self.inode(inode?).stat() }),
             Access { mode } => {
                 let it = self.inode(inode?);
@@ -97,7 +100,10 @@ impl FileSystem {
                 let suffix: &[u8] = if self.inode(inode?).status.links == 0 { b" (deleted)" } else { b"" };
                 Ok(bytes([&self.path_of(inode?), suffix].concat()))
             }
-            List => Ok(FileOutcome::Entries { entries: self.list(inode?)? }),
+            List => {
+                self.note_sought(inode?, b"*");
+                Ok(FileOutcome::Entries { entries: self.list(inode?)? })
+            }
             Open { description, flags, mode } => self.open(&at, description, flags, mode, disk),
             Execute => {
                 require(self.inode(inode?).status.kind() != S_IFLNK, ELOOP)?;

@@ -16,7 +16,7 @@ use super::{
     walk::Walked,
 };
 
-fn io_error(stop: Stop) -> io::Error {
+pub(super) fn io_error(stop: Stop) -> io::Error {
     if let Stop::Error(number) = stop {
         io::Error::from_raw_os_error(number)
     } else {
@@ -33,7 +33,7 @@ impl FileSystem {
         if at.redirected.is_some() { Err(ErrorKind::Unsupported.into()) } else { Ok(at) }
     }
 
-    fn inode_at(&mut self, start: u64, path: &Path) -> io::Result<u64> {
+    pub(super) fn inode_at(&mut self, start: u64, path: &Path) -> io::Result<u64> {
         self.walk_path(start, path)?.existing().map_err(io_error)
     }
 

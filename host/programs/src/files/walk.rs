@@ -60,6 +60,7 @@ impl FileSystem {
             require(self.inode(directory).is_directory(), ENOTDIR)?;
             self.check(directory, X_OK)?;
             let (is_last, has_slash) = (rest.iter().all(|byte| *byte == b'/'), !rest.is_empty());
+            self.note_sought(directory, name);
             let inode = self.child(directory, name)?;
             let follows = !is_last || if has_slash { !is_entry } else { at.follows };
             match inode.map(|it| self.inode(it)) {

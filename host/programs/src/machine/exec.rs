@@ -62,6 +62,7 @@ impl Machine {
         let mut setup =
             Launch { run, ..self.launch.clone() }.setup(stage, &self.own, bell, &self.container)?;
         (setup.cpus, setup.splits_output) = (self.cpus, true);
+        setup.rewritten_program = self.rewritten_program();
         let mut process = Process::start()?;
         process.send(&setup)?;
         let id = ExecId(self.add_leader(process));

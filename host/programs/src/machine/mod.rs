@@ -10,6 +10,7 @@ mod branching;
 pub mod debugger;
 pub mod command;
 pub mod exec;
+pub mod rewriting;
 mod inspection;
 pub mod stalls;
 
@@ -68,6 +69,8 @@ pub struct Machine {
     reports: Vec<Report>,
     /// How many CPUs it shows from its next start on. Its threads still run one at a time.
     pub cpus: u32,
+    /// Changes the arguments of a program that its processes execute. Set it before the first start.
+    pub rewriter: Option<Box<dyn rewriting::Rewriter>>,
     tracer: Option<Tracer>,
     debugging: debugger::Debugging,
     command: Option<command::UserCommand>,
@@ -119,6 +122,7 @@ impl Machine {
             printed: 0,
             reports: Vec::new(),
             cpus: 1,
+            rewriter: None,
             tracer: None,
             debugging: Default::default(),
             command: None,
@@ -153,6 +157,7 @@ impl Machine {
             let mut setup = launch.setup(stage, &self.own, Some(self.files.bell.clone()), &self.container)?;
             self.debugging.prepare(stage, &mut setup)?;
             (setup.cpus, setup.traces_calls) = (self.cpus, self.tracer.is_some());
+            setup.rewritten_program = self.rewritten_program();
             setup.process_one = if self.container.is_process_one { self.first } else { 0 };
             let mut process = Process::start()?;
             process.send(&setup)?;
@@ -321,8 +326,10 @@ impl Machine {
                     let call = TracedCall { now, process: id, thread, number, arguments, path, result };
                     self.tracer.iter_mut().for_each(|tracer| tracer(&call));
                 }
-                Message::Executes { path, arguments } => {
-                    self.hear_of_execution(id, debugger::Execution { path, arguments })?
+                Message::Executes { path, arguments, directory, environment } => {
+                    let mut execution = debugger::Execution { path, arguments };
+                    self.rewrite(stage, id, &mut execution, (directory, environment))?;
+                    self.hear_of_execution(id, execution)?
                 }
                 Message::Halted { why } => self.hear_of_halt(id, why)?,
                 Message::AwaitsInput => self.note_wait_for_input(id, true),

@@ -7,7 +7,7 @@
 //! - `exec`, `probe`, `readiness`: a command beside it, its readiness probe, and how far its start is.
 //! - `stack`, `start_races`, `diagnosis`: the order in which programs start, their races, and why one never gets ready.
 //! - `root`: its image and its volumes.
-//! - `classes`: the class archive of its JVM.
+//! - `jvm`: what makes the start of its JVMs cheap.
 //! - `disk`: the faults of its disk.
 //! - `stalls`: the stalls of its threads.
 //! - `connections`, `connection`: its sockets on the simulated network.
@@ -37,7 +37,7 @@ mod stack;
 mod start_races;
 mod diagnosis;
 mod root;
-mod classes;
+mod jvm;
 mod disk;
 mod stalls;
 mod connections;
@@ -73,7 +73,7 @@ use trial_model::{
 use trial_programs::{Machine, Stage, StageMachines};
 use trial_scenario::{
     Scenario,
-    file::{Actor, Verify},
+    file::{Actor, Program, Verify},
 };
 use trial_trace::{
     InputKind,
@@ -87,13 +87,13 @@ use trial_world::{
     network::Network,
 };
 
-use self::{addresses::Addresses, ending::Ending, guest::Guest, services::Services};
+use self::{addresses::Addresses, ending::Ending, guest::Guest, jvm::JvmTuner, services::Services};
 pub(super) use self::{
     addresses::{address_of, server_at},
     connections::ending_of,
     disk::machine_fault,
 };
-pub use self::{classes::prepare_programs, hangs::on_hang, stalls::on_stall};
+pub use self::{hangs::on_hang, jvm::prepare_programs, stalls::on_stall};
 use super::{
     Inputs, ProgramOutcome, WarmUpWorld,
     judging::tell_judge,
@@ -117,6 +117,8 @@ pub(super) struct Programs {
     keep: Option<PathBuf>,
     inputs: Arc<Inputs>,
     visitor: Option<Visitor>,
+    /// How far the run is, if it is a training for the programs' JVMs.
+    training: Option<jvm::TrainingStep>,
     /// What the run has shown so far.
     outcome: ProgramOutcome,
 }
@@ -147,6 +149,18 @@ pub fn add_programs(
     keep: Option<&Path>,
     build: WarmUpWorld,
 ) {
+    let tuner = |program: &Program, node| JvmTuner::new(program, node == VERIFY, scenario, seed, build);
+    host_programs(world, scenario, seed, inputs, keep, &tuner);
+}
+
+fn host_programs(
+    world: &mut World,
+    scenario: &Scenario,
+    seed: u64,
+    inputs: &Arc<Inputs>,
+    keep: Option<&Path>,
+    tuner: &dyn Fn(&Program, NodeId) -> Option<JvmTuner>,
+) {
     if let Err(why) = scenario.check_variables().and_then(|()| crate::containers::check_containers(scenario))
     {
         return world.give_up_programs(None, why);
@@ -157,7 +171,7 @@ pub fn add_programs(
         Err(why) => return world.give_up_programs(None, why),
     };
     let folder = scenario.real_folder();
-    let mut stage = match Stage::new(&folder, &[]) {
+    let mut stage = match crate::cache::stage_of(scenario) {
         Ok(stage) => stage,
         Err(error) => {
             let why = format!(
@@ -169,7 +183,6 @@ pub fn add_programs(
     };
     stage.keeps_waiting = world.share_progress();
     stage.set_seed(seed);
-    trial_scenario::results::paths().for_each(|it| stage.hide(&it));
     let of_workload =
         scenario.all_clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
             Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
@@ -181,23 +194,18 @@ pub fn add_programs(
         if nth >= program.count {
             (program.from, program.until) = Default::default();
         }
-        if trial_scenario::family::branch_time(seed).is_some() {
-            classes::share_classes(&mut program, scenario, &mut stage, build)?;
-        }
         if scenario.has_https() {
             services::https::trust_stubs(&mut program);
         }
         let mut guest = Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses);
+        guest.machine.rewriter = tuner(&program, node).map(|it| Box::new(it) as _);
         if node != VERIFY {
             guest.connections.bootstrap =
                 bootstrap::BootstrapWatch::of(&program, &scenario.topology.listeners);
         }
-        Ok(guest)
+        guest
     });
-    let guests = match guests.collect::<Result<Vec<Guest>, String>>() {
-        Ok(guests) => guests,
-        Err(why) => return world.give_up_programs(None, why),
-    };
+    let guests: Vec<Guest> = guests.collect();
     let nodes = guests.iter().map(|guest| guest.node).chain(services.nodes()).collect();
     let programs = Programs {
         guests,
@@ -212,6 +220,7 @@ pub fn add_programs(
         keep: keep.map(Path::to_owned),
         inputs: inputs.clone(),
         visitor: None,
+        training: None,
         outcome: ProgramOutcome::default(),
     };
     world.add_programs(Box::new(programs), nodes);
@@ -230,6 +239,9 @@ impl Guests for Programs {
     }
 
     fn step(&mut self, world: &mut World) {
+        if let Some(step) = self.training {
+            self.advance_training(world, step);
+        }
         if !world.network.has_arrivals() && !world.has_ready_program() {
             return;
         }
@@ -428,6 +440,8 @@ impl Programs {
             self.outcome.possible_errors.extend(errors.map(|it| (guest.node, it.api, it.error)));
         }
         self.outcome.files_read = stage.files_read();
+        self.outcome.paths_sought = stage.paths_sought();
+        guests.iter().for_each(|it| JvmTuner::report(it, &mut self.outcome));
         self.outcome.never_connected =
             guests.iter().all(|it| it.node == VERIFY || !it.has_reached_a_broker());
         self.outcome.cpu += stage.cpu().all;

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, env, fs, path::Path};
 
+use trial_sim::guests::tuning::{TUNES_JVM, tunes_by_default};
+
 use crate::{scenario::Scenario, shown::ShowPath};
 
 /// Raise it when the loader changes the runs of ordinary programs.
@@ -60,14 +62,17 @@ pub fn entries(scenario: &Scenario) -> BTreeMap<String, String> {
     if !scenario.starts_commands() {
         return scenario.kafka.iter().map(|_| ("architecture".into(), ARCHITECTURE.into())).collect();
     }
-    let nemesis = [("nemesis", scenario.nemesis_version().to_string())];
+    let defaults = [
+        ("nemesis", scenario.nemesis_version().to_string()),
+        (TUNES_JVM, tunes_by_default(scenario).to_string()),
+    ];
     let all = [
         ("loader", LOADER.into()),
         ("architecture", ARCHITECTURE.into()),
         ("cpu", this_cpu()),
         ("commands", commands(scenario)),
     ];
-    all.into_iter().chain(nemesis).map(|(key, value)| (key.into(), value)).collect()
+    all.into_iter().chain(defaults).map(|(key, value)| (key.into(), value)).collect()
 }
 
 /// The architecture on which the programs or the Apache Kafka of a repro have run, unless it is this one.
@@ -88,10 +93,22 @@ pub fn difference(scenario: &Scenario) -> Option<String> {
     if then.get("loader") != Some(now.get("loader")?) {
         return Some("this version of Trial schedules threads, files and sockets differently".into());
     }
+    if had_former_archive(scenario) {
+        return Some("its JVM had the class archive of an earlier version of Trial".into());
+    }
     [("cpu", "the CPU was"), ("commands", "`PATH` led to")].into_iter().find_map(|(key, words)| {
         let (then, now) = then.get(key).zip(now.get(key)).filter(|(then, now)| then != now)?;
         Some(format!("{words} {}, and now {}", Path::new(then).shown(), Path::new(now).shown()))
     })
+}
+
+/// Before `tune_jvm`, a `java` command had an archive if the seed was that of a family.
+fn had_former_archive(scenario: &Scenario) -> bool {
+    let is_java = |run: &Vec<String>| run.first().is_some_and(|it| Path::new(it).ends_with("java"));
+    let programs = scenario.programs().filter(|it| it.image.is_none() && it.volumes.is_empty());
+    scenario.origin.as_ref().is_some_and(|it| !it.build.contains_key(TUNES_JVM))
+        && scenario.seed.is_some_and(|it| trial_sim::scenario::family::branch_time(it.0).is_some())
+        && programs.map(|it| &it.run).chain(scenario.verify.iter().map(|it| &it.run)).any(is_java)
 }
 
 /// The likely cause, if the same programs give two traces on this machine.

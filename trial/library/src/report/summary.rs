@@ -258,6 +258,9 @@ pub struct Summary {
     /// The files that the programs have read. Relative paths count from the scenario's folder.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files_read: Vec<std::path::PathBuf>,
+    /// What Trial has added to the JVMs of each program.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub tuned_jvms: BTreeMap<String, trial_sim::guests::tuning::JvmTuning>,
 }
 
 /// The size and hash of a trace file, which show whether it was changed.
@@ -383,6 +386,7 @@ impl Summary {
             client_findings: run.programs.findings.clone(),
             client_settings: run.programs.settings.clone(),
             files_read: run.programs.files_read.iter().cloned().collect(),
+            tuned_jvms: run.programs.tuned_jvms.clone(),
             trace: None,
         }
     }
@@ -493,10 +497,24 @@ fn remarks_on(run: &Run, verdict: Verdict) -> Vec<String> {
         .chain(added)
         .chain(programs.arrivals.checked.clone())
         .chain(programs.notes.clone())
+        .chain(remark_on_jvms(run))
         .chain(programs.missing_lines.iter().map(|gap| gap.warning()))
         .chain(unkept)
         .chain(programs.unclean_shutdowns.clone())
         .collect()
+}
+
+/// One sentence for all JVMs that Trial has tuned.
+fn remark_on_jvms(run: &Run) -> Option<String> {
+    let mut alike: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (program, tuning) in &run.programs.tuned_jvms {
+        alike.entry(tuning.in_words()).or_default().push(program);
+    }
+    let all: Vec<String> =
+        alike.iter().map(|(added, programs)| format!("{} with {added}", programs.join(", "))).collect();
+    (!all.is_empty()).then(|| {
+        format!("Trial started the JVM of {}. `\"tune_jvm\": false` turns that off", all.join("; of "))
+    })
 }
 
 fn judge(scenario: &Scenario, run: &Run, around: &Circumstances) -> (Verdict, Option<String>) {

@@ -135,9 +135,7 @@ impl Process {
                     .interpreter()?
                     .map(|path| Elf::of(self.open_program(AT_FDCWD, &path, 0)?))
                     .transpose()?;
-                if self.setup.has_debugger {
-                    self.announce_program(&program.file.path, &mut command.arguments);
-                }
+                self.announce_program(&program.file.path, &mut command.arguments, &command.environment);
                 // From here on there is no program to return an error to.
                 return self.replace_program(program, linker, &command).or_else(|_| self.exit(SIGSEGV));
             };

@@ -58,8 +58,7 @@ impl Encounters {
             }
         }
         for program in &usage.programs {
-            let timeouts =
-                program.timeouts.iter().map(|(key, time)| ((*key).into(), time.as_millis() as u64));
+            let timeouts = program.timeouts.iter().map(|(key, time)| (key.clone(), time.as_millis() as u64));
             all.programs.entry(program.name.clone()).or_default().timeouts_ms = timeouts.collect();
         }
         all

@@ -17,6 +17,7 @@ use trial_model::{
 };
 use trial_sim::{
     Options, Run,
+    guests::{cached_result, tuning::tunes_by_default},
     scenario::faults::{Roll, kafka_errors},
     simulate,
     trace::{
@@ -29,7 +30,7 @@ use trial_sim::{
 use super::{Occasion, ProgramUsage, RequestUsage, Usage, feed, secs};
 use crate::scenario::{
     Scenario,
-    file::{Action, EventPattern, Expect, Fault, OnNode, When},
+    file::{Action, Actor, EventPattern, Expect, Fault, OnNode, When},
     values::{NodeKind, PartitionName, Selector, Span},
 };
 
@@ -51,7 +52,7 @@ pub(super) fn lock<T>(it: &Mutex<T>) -> MutexGuard<'_, T> {
     it.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// What the programs do. Only the first call for a scenario runs them. Empty after an interruption.
+/// What the programs do. They run only if the cache has no usage for the scenario and its files. Empty after an interruption.
 pub fn usage(scenario: &Scenario) -> Arc<Usage> {
     usage_within(scenario, Duration::MAX).unwrap_or_default()
 }
@@ -65,24 +66,33 @@ pub(crate) fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<U
     if let Some((_, usage)) = known.iter().find(|it| it.0 == probe) {
         return Some(usage.clone());
     }
+    let bytes = cached_result("usage", &probe, || {
+        let (usage, run) = learn(&probe, rolls, stops, limit)?;
+        Some((serde_json::to_vec(&usage).ok()?, run.programs))
+    })?;
+    let kept = serde_json::from_slice(&bytes).ok();
+    let usage = Arc::new(kept.or_else(|| Some(learn(&probe, rolls, stops, limit)?.0))?);
+    known.push((probe, usage.clone()));
+    Some(usage)
+}
+
+fn learn(probe: &Scenario, rolls: Duration, stops: Duration, limit: Duration) -> Option<(Usage, Run)> {
     let began = RealTime::now();
     let goes_on = move || began.elapsed() < limit && !crate::interrupt::interrupted();
-    let learner = Arc::new(Mutex::new(Learner::new(&probe, rolls, stops)));
+    let learner = Arc::new(Mutex::new(Learner::new(probe, rolls, stops)));
     let options = Options {
         readers: vec![Box::new(SharedReader(learner.clone()))],
         progress: Some(Box::new(move |it| it.phase <= Phase::Chaos && goes_on())),
         ..Options::default()
     };
-    let mut run = simulate(&probe, 1, options);
+    let mut run = simulate(probe, 1, options);
     // The threads of a library also take turns when they log the restarts. Only undisturbed work shows a pool.
     if run.programs.threads.iter().any(|it| it.1.has_workers) {
         let until = run.programs.ready.unwrap_or_default() + rolls;
         run.programs.threads.retain(|it| it.2 < until);
     }
-    let usage = lock(&learner).finish(&probe, &run);
-    let usage = goes_on().then(|| Arc::new(usage))?;
-    known.push((probe, usage.clone()));
-    Some(usage)
+    let usage = lock(&learner).finish(probe, &run);
+    goes_on().then_some((usage, run))
 }
 
 /// The scenario of the run. It has nothing in which the commands that run a scenario may differ.
@@ -97,6 +107,14 @@ fn probe(scenario: &Scenario, rolls: Duration, stops: Duration) -> Scenario {
         expect: Expect::Pass,
         ..scenario.clone()
     };
+    // The origin of a recorded run decides this default.
+    if !tunes_by_default(scenario) {
+        for actor in &mut probe.workload {
+            if let Actor::Program(it) = actor {
+                it.tune_jvm.get_or_insert(false);
+            }
+        }
+    }
     probe.remove_stub_faults();
     probe.retry_starts();
     feed::spread(&mut probe);
@@ -260,7 +278,7 @@ impl Learner {
                 let set = scenario.topology.broker_config.get(&key).and_then(|it| it.0.trim().parse().ok());
                 usage
                     .timeouts
-                    .entry("session.timeout.ms")
+                    .entry("session.timeout.ms".into())
                     .or_insert(set.map_or(secs(45), Duration::from_millis));
             }
             programs.push(usage);
@@ -370,7 +388,7 @@ impl SeenProgram {
         ];
         for (key, millis) in stated {
             let Some(millis) = millis.filter(|it| *it > 0) else { continue };
-            let known = usage.timeouts.entry(key).or_default();
+            let known = usage.timeouts.entry(key.into()).or_default();
             *known = Duration::from_millis(millis.into()).max(*known);
         }
     }

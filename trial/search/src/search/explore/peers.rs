@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use serde::{Deserialize, Serialize};
 use trial_model::event::Exchange;
 use trial_sim::{Run, guests::contacts::RequestTimes};
 
@@ -9,7 +10,7 @@ use super::secs;
 use crate::scenario::Scenario;
 
 /// What a program does on the network, apart from Kafka's protocol.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct PeerUsage {
     /// The host names that it looks up.
     pub names: BTreeSet<String>,
@@ -24,7 +25,7 @@ pub struct PeerUsage {
 }
 
 /// A kind of request to a database or another service.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct ServiceRequest {
     /// The instance that sends it.
     pub from: String,
@@ -37,7 +38,7 @@ pub struct ServiceRequest {
 }
 
 /// The names that instances use in Kafka.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Identity {
     /// Their groups.
     pub groups: BTreeSet<String>,

@@ -5,13 +5,14 @@ use std::{
     time::Duration,
 };
 
-use trial_model::protocol::ApiKey;
-use trial_sim::scenario::faults::kafka_errors::PossibleError;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
+use trial_model::protocol::{ApiKey, ErrorCode};
+use trial_sim::scenario::faults::kafka_errors::{self, PossibleError};
 
 use crate::scenario::values::PartitionName;
 
 /// What all programs do, except jobs.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Usage {
     /// In the order of the workload.
     pub programs: Vec<ProgramUsage>,
@@ -20,7 +21,7 @@ pub struct Usage {
 }
 
 /// What the instances of one program do.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct ProgramUsage {
     /// Its name in the workload.
     pub name: String,
@@ -37,7 +38,7 @@ pub struct ProgramUsage {
     /// The same for its transactions.
     pub transactional_ids: BTreeSet<String>,
     /// The timeouts that its requests state, by their config in Java: `session.timeout.ms`.
-    pub timeouts: BTreeMap<&'static str, Duration>,
+    pub timeouts: BTreeMap<String, Duration>,
     /// The mean time between two of its `program.write` events, if it has any.
     pub writes_files_every: Option<Duration>,
     /// The same for `program.sync`.
@@ -49,7 +50,7 @@ pub struct ProgramUsage {
 }
 
 /// How a program uses one API.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct RequestUsage {
     /// The API.
     pub api: ApiKey,
@@ -58,11 +59,22 @@ pub struct RequestUsage {
     /// The mean time between two requests of one instance, with [`Occasion::Steady`].
     pub every: Option<Duration>,
     /// The errors that Kafka can give for these requests.
+    #[serde(serialize_with = "write_errors", deserialize_with = "read_errors")]
     pub errors: Vec<&'static PossibleError>,
 }
 
+fn write_errors<S: Serializer>(errors: &[&PossibleError], to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(errors.iter().map(|it| (it.api, it.error)))
+}
+
+fn read_errors<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<&'static PossibleError>, D::Error> {
+    let row =
+        |(api, error)| kafka_errors::find(api, error).ok_or_else(|| D::Error::custom("an unknown error"));
+    Vec::<(ApiKey, ErrorCode)>::deserialize(from)?.into_iter().map(row).collect()
+}
+
 /// When a program sends a request. [`Schedule::provoke`](super::Schedule::provoke) brings it about.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Occasion {
     /// While it works undisturbed.
     Steady,
