@@ -1,4 +1,4 @@
-"""Does `trial new` start a JVM without a shell where it can? Only then does it get a class archive."""
+"""Does `trial new` start a JVM without a shell where it can? A shell may keep SIGTERM from it."""
 
 import json
 import os

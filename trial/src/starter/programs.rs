@@ -7,7 +7,7 @@ const OF_SHELL: &str = "|&;<>()$`\\\"'*?~=\n";
 
 /// The words of a command.
 pub(super) fn words_of(command: &str) -> Vec<String> {
-    // A JVM behind a shell would get no class archive.
+    // A shell in front of a JVM may keep SIGTERM from it.
     if let Some(words) = words_of_java(command) {
         return words;
     }

@@ -183,8 +183,10 @@ impl JvmTuner {
 
     /// Adds what a guest's JVMs have got, and the paths on which that depends.
     pub fn report(guest: &Guest, outcome: &mut ProgramOutcome) {
-        let Some(it) = JvmTuner::of(guest).filter(|it| it.added != JvmTuning::default()) else { return };
-        outcome.tuned_jvms.entry(it.program.clone()).or_default().add(&it.added);
+        let Some(it) = JvmTuner::of(guest) else { return };
+        if it.added != JvmTuning::default() {
+            outcome.tuned_jvms.entry(it.program.clone()).or_default().add(&it.added);
+        }
         let entry = it.source.iter().flat_map(|it| &it.entry);
         outcome.paths_sought.extend(entry.flat_map(|it| &it.inputs).cloned());
     }

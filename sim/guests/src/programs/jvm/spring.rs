@@ -16,6 +16,8 @@ use crate::cache::{self, Cache};
 const LAUNCHERS: [&str; 2] =
     ["org.springframework.boot.loader.launch.JarLauncher", "org.springframework.boot.loader.JarLauncher"];
 const MANIFEST: &str = "META-INF/MANIFEST.MF";
+/// An empty file that says that a library is signed. With it, the JVM would take the application for signed.
+const SIGNED_LIBRARIES: &str = "META-INF/BOOT.SF";
 const CLASSES: &str = "BOOT-INF/classes/";
 const LIBRARIES: &str = "BOOT-INF/lib/";
 /// It has the order of the libraries.
@@ -64,7 +66,8 @@ impl ExecutableJar {
         let entries = jar.entries().ok()?;
         let manifest = jar.read(entries.iter().find(|it| it.name == MANIFEST)?).ok()?;
         let attributes = attributes(str::from_utf8(&manifest).ok()?);
-        let is_signed = entries.iter().any(|it| it.name.starts_with("META-INF/") && it.name.ends_with(".SF"));
+        let is_signature = |name: &str| [".RSA", ".DSA", ".EC"].iter().any(|it| name.ends_with(it));
+        let is_signed = entries.iter().any(|it| it.name.starts_with("META-INF/") && is_signature(&it.name));
         let is_plain = LAUNCHERS.contains(&attribute(&attributes, "Main-Class")?)
             && attribute(&attributes, "Class-Path").is_none()
             && !is_signed;
@@ -74,7 +77,7 @@ impl ExecutableJar {
     /// Fails with `InvalidData` if the result would differ from what the launcher loads.
     fn extract(&self, to: &Path) -> io::Result<()> {
         let (mut libraries, mut index, mut own) = (Vec::new(), Vec::new(), BTreeMap::new());
-        for entry in self.entries.iter().filter(|it| it.name != MANIFEST) {
+        for entry in self.entries.iter().filter(|it| it.name != MANIFEST && it.name != SIGNED_LIBRARIES) {
             let name = entry.name.strip_prefix(CLASSES).unwrap_or(&entry.name);
             if entry.name == INDEX {
                 index = self.jar.read(entry)?;
