@@ -137,9 +137,22 @@ def test_the_jvm_of_verify_is_tuned_and_reported(it: Project) -> None:
 
 def test_a_run_that_an_earlier_version_has_recorded_keeps_its_command(it: Project) -> None:
     words = ["java", "-cp", "classes:*", "App"]
-    recorded = it.run(words, "1", origin={"build": {"trial": "0.1.0", "binary": "0a1b2c3d", "loader": "2"}})
+    origin = {"build": {"trial": "0.1.0", "binary": "0a1b2c3d", "loader": "2"}}
+    recorded, plain, tuned = (it.run(words, "1", origin=origin, tune_jvm=tune) for tune in (None, False, True))
     assert recorded.options == []
-    assert recorded.digest == it.run(words, "1", tune_jvm=False).digest != it.run(words, "1").digest
+    assert recorded.digest == plain.digest != tuned.digest
+
+
+def test_branches_with_archives_have_the_digests_of_their_replays(it: Project) -> None:
+    """The JVM of `verify` first starts in a branch, and no word of the scenario shows it."""
+    (it.folder / "check").write_text("java -cp classes:library.jar App")
+    more = {"nemesis": {"explore": True, "between": ["1s", "3s"]}, "phases": {"chaos": "4s", "settle": "5s"}}
+    line = "java -cp 'classes:*' App; exec sleep 1000"
+    result = it.trial(line, feed=False, verify=". ./check", words="fuzz --seeds=3 --jobs=1", **more)
+    result.expect("PASS", "training the JVM of app")
+    summary = json.loads((it.folder.parent / "out/fuzz/1/summary.json").read_text())
+    assert summary["starts"] == {"branches": 3, "fresh": {}}
+    assert len(list(it.cache.glob("trial/programs/*/classes.aot"))) == 2
 
 
 @pytest.mark.parametrize("java", [JAVA, *OLDER], ids=lambda java: java.parts[-3])
