@@ -3,6 +3,7 @@
 Needs PostgreSQL, MariaDB and Redis with their clients, pymongo, and MySQL's mysqld and mongod first on PATH.
 """
 
+import json
 from pathlib import Path
 
 import pytest
@@ -62,3 +63,17 @@ kcat -Cuq -b "$BOOTSTRAP" -t in -o beginning | while read -r id; do until store 
         "for": "1s",
     }
     assert "arrived" in project.run(power)
+
+
+@pytest.mark.parametrize("later", [{}, {"POSTGRES_INITDB_ARGS": "--data-checksums"}])
+def test_postgresql_uses_prepared_files_only_if_they_have_its_settings(tmp_path: Path, later: dict[str, str]) -> None:
+    names = {"POSTGRES_USER": "o'ann", "POSTGRES_PASSWORD": "it's \\ hush", "POSTGRES_DB": 'my "shop"'}
+    project = Project(tmp_path).write(f"  db: {{ image: postgres, environment: {json.dumps(names)} }}")
+    query = "select current_database(), rolname, current_setting('data_checksums') from pg_roles where rolsuper"
+    project.new("--run", "idle=sleep 99", "--verify", f'psql -h db -Atc "{query}"')
+    scenario = project.scenario()
+    scenario["workload"][0]["program"]["env"] |= later
+    (tmp_path / "shop.scenario.json").write_text(json.dumps(scenario))
+    project.run()
+    printed = (tmp_path / "target/trial/latest/logs/verify.log").read_text()
+    assert f"my \"shop\"|o'ann|{'on' if later else 'off'}" in printed

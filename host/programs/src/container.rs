@@ -29,6 +29,8 @@ pub struct Container {
     pub workdir: Option<PathBuf>,
     /// Whether it has its own copy of the folder, even without volumes.
     pub own_disk: bool,
+    /// Without an image: a directory of [`Machine::save_home`](crate::Machine::save_home), as whose copy its home begins.
+    pub home: Option<PathBuf>,
     /// Its volumes, besides those that the image declares.
     pub volumes: Vec<Volume>,
     /// With its own disk: the directories that [`Machine::real_path`](crate::Machine::real_path) leads to.

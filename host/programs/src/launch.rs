@@ -110,7 +110,7 @@ impl Launch {
                     .chain(path.clone())
                     .chain(in_texts)
                     .collect();
-                (mounts::table(self, stage, own, &named, container.has_own_disk()), program, path)
+                (mounts::table(self, stage, own, &named, container), program, path)
             }
         };
         match bell {

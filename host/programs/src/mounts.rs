@@ -10,14 +10,15 @@ use trial_image::Image;
 use trial_loader::line::{OF_THE_PROCESS, devices};
 
 use crate::{
-    Launch, Stage, WORKING_DIRECTORY,
+    Container, Launch, Stage, WORKING_DIRECTORY,
     files::{Mount, Source},
     system_files,
 };
 
 pub const ASSERTIONS: &str = "/trial/assertions.jsonl";
-/// The directories on its disk that each machine has for itself, with their modes.
-const PRIVATE: [(&str, u32); 3] = [("/trial/home", 0o755), ("/tmp", 0o1777), ("/var/tmp", 0o1777)];
+/// Without an image, each machine has these directories on its disk for itself.
+pub const HOME: &str = "/trial/home";
+const TEMPORARY: [&str; 2] = ["/tmp", "/var/tmp"];
 const DEVICES: [(&str, u64); 8] = [
     ("/dev/null", devices::NULL),
     ("/dev/zero", devices::ZERO),
@@ -86,7 +87,7 @@ pub fn table(
     stage: &mut Stage,
     own: &Path,
     named: &[PathBuf],
-    has_own_disk: bool,
+    container: &Container,
 ) -> Vec<Mount> {
     let private = |seen: &Path, mode| {
         Mount(
@@ -96,8 +97,15 @@ pub fn table(
     };
     let mut table = vec![mount("/", Source::Real("/".into()))];
     table.extend(of_kernel());
-    table.push(folder(stage, if has_own_disk { own.join("folder") } else { stage.working_directory() }));
-    table.extend(PRIVATE.map(|(seen, mode)| private(seen.as_ref(), mode)));
+    table.push(folder(
+        stage,
+        if container.has_own_disk() { own.join("folder") } else { stage.working_directory() },
+    ));
+    table.push(match &container.home {
+        Some(real) => mount(HOME, Source::Saved { mirror: inside(own, HOME.as_ref()), real: real.clone() }),
+        None => private(HOME.as_ref(), 0o755),
+    });
+    table.extend(TEMPORARY.map(|seen| private(seen.as_ref(), 0o1777)));
     table.extend([mount("/run", Source::Tmpfs), mount("/var/run", Source::Symlink("/run".into()))]);
     let of_etc = system_files::OF_ETC.map(|name| Path::new("/etc").join(name));
     table.extend(of_etc.map(|seen| Mount(seen.clone(), Source::Real(inside(&stage.root, &seen)))));

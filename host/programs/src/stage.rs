@@ -162,6 +162,11 @@ impl Stage {
             .collect()
     }
 
+    /// The real directories outside the user's own in which programs may have looked for a file.
+    pub fn system_directories(&self) -> BTreeSet<PathBuf> {
+        self.files.system_directories().filter(|it| !it.starts_with(&self.root)).cloned().collect()
+    }
+
     /// Copies what programs have written to the working directory, and into `disks/NAME` what is on their own disks.
     pub fn keep_written(&self, to: &Path) -> io::Result<()> {
         self.files.keep_written(&self.working_directory(), to)?;

@@ -63,6 +63,7 @@ impl Verify {
             count: 1,
             max_count: None,
             image: None,
+            prepare: Vec::new(),
             entrypoint: None,
             workdir: None,
             run_as: None,

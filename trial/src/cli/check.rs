@@ -176,6 +176,18 @@ fn valid(scenario: &Scenario) -> String {
         })
     };
     let probes: Vec<Program> = scenario.programs().filter_map(probe).collect();
+    let preparation = |it: &Program| Program {
+        name: format!("`prepare` of {}", it.name),
+        run: it.prepare.clone(),
+        env: [].into(),
+        pass_env: Vec::new(),
+        env_file: None,
+        entrypoint: None,
+        volumes: Vec::new(),
+        ..it.clone()
+    };
+    let preparations: Vec<Program> =
+        scenario.programs().filter(|it| !it.prepare.is_empty()).map(preparation).collect();
     let reader = |it: &trial_sim::scenario::arrival::Arrives| {
         let own = Program { name: "arrives".into(), run: it.command()?, ..verify.clone()? };
         let Some(on) = &it.on else { return Some(own) };
@@ -189,7 +201,8 @@ fn valid(scenario: &Scenario) -> String {
         .filter_map(|it| reader(&it))
         .chain(verify.clone().filter(|it| !it.run.is_empty()))
         .collect();
-    let commands: String = scenario.programs().chain(&probes).chain(&judges).map(command).collect();
+    let commands: String =
+        scenario.programs().chain(&preparations).chain(&probes).chain(&judges).map(command).collect();
     format!("ok    {:<40} {}, {checks}\n{commands}", scenario.name, counted(scenario.faults.len(), "fault"))
 }
 

@@ -64,6 +64,12 @@ impl FileSystem {
         self.hidden.iter().any(|it| as_bytes(it).starts_with(as_bytes(real)) && it.starts_with(real))
     }
 
+    /// The real directories of the machine itself that have got an inode.
+    pub fn system_directories(&self) -> impl Iterator<Item = &PathBuf> {
+        let lowers = self.inodes.values().filter(|it| it.is_directory()).filter_map(|it| it.lower.as_ref());
+        lowers.filter(|it| !it.is_users && it.in_image.is_none()).map(|it| &it.real)
+    }
+
     /// A directory with nothing but hidden paths is hidden, too: the first run makes `target` for `target/trial`.
     pub fn is_hidden(&self, real: &Path, name: &[u8], is_users: bool) -> bool {
         let has_only_hidden = |mut entries: fs::ReadDir| {

@@ -6,6 +6,7 @@
 //! - `inode`, `ranges`: what is known of one file.
 //! - `mounts`, `walk`: what a machine sees, and how a path is resolved.
 //! - `volumes`: the volumes and bind mounts of a container.
+//! - `home`: saves a home directory for later runs.
 //! - `lower`, `relocation`: the real files from before the run, without the paths and times of one checkout.
 //! - `upper`: the real files of the run.
 //! - `sought`: the real paths that a run has looked for.
@@ -19,6 +20,7 @@ mod ranges;
 mod mounts;
 mod walk;
 mod volumes;
+mod home;
 mod lower;
 mod relocation;
 mod upper;

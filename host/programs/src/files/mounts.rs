@@ -33,6 +33,11 @@ pub enum Source {
         lower: Option<PathBuf>,
         mode: u32,
     },
+    /// The same as a copy of a directory that [`FileSystem::save_volume`] has written.
+    Saved {
+        mirror: PathBuf,
+        real: PathBuf,
+    },
     /// The same as a copy of an image.
     Image {
         mirror: PathBuf,
@@ -161,6 +166,13 @@ impl FileSystem {
                     is_loaded: false,
                     in_image: None,
                 });
+                (it.status.owner, it.status.group) = (USER, USER);
+                return self.volume(seen, mirror, it).map(Some);
+            }
+            Source::Saved { mirror, real } => {
+                let mut it = made_up(DISK, S_IFDIR | 0o755);
+                it.lower =
+                    Some(Lower { real: real.clone(), is_users: false, is_loaded: false, in_image: None });
                 (it.status.owner, it.status.group) = (USER, USER);
                 return self.volume(seen, mirror, it).map(Some);
             }

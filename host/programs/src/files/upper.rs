@@ -29,7 +29,7 @@ pub fn extents(file: &File, mut bytes: Range<u64>) -> impl Iterator<Item = Range
     })
 }
 
-fn copy_sparse(from: &Path, to: &Path) -> io::Result<()> {
+pub(super) fn copy_sparse(from: &Path, to: &Path) -> io::Result<()> {
     let (from, mut to) = (File::open(from)?, File::create(to)?);
     let size = from.metadata()?.len();
     for extent in extents(&from, 0..size) {

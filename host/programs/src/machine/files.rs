@@ -124,6 +124,11 @@ impl Machine {
         std::fs::read(files.content_at(&self.container.working_directory().join(seen))?)
     }
 
+    /// Writes its home directory to the new directory `to`, for [`Container::home`](crate::Container::home).
+    pub fn save_home(&self, stage: &Stage, to: &Path) -> io::Result<()> {
+        stage.files.save_volume(&self.real_path(crate::mounts::HOME.as_ref()), to)
+    }
+
     /// Lets the running program see what the caller has changed below [`real_path`](Machine::real_path).
     pub fn rescan_files(&mut self) {
         self.files.has_adopted = false;

@@ -7,7 +7,9 @@
 //! - `exec`, `probe`, `readiness`: a command beside it, its readiness probe, and how far its start is.
 //! - `stack`, `start_races`, `diagnosis`: the order in which programs start, their races, and why one never gets ready.
 //! - `root`: its image and its volumes.
+//! - `homes`: the files with which its home directory begins.
 //! - `jvm`: what makes the start of its JVMs cheap.
+//! - `alone`: a machine outside the world, which makes files for both.
 //! - `disk`: the faults of its disk.
 //! - `stalls`: the stalls of its threads.
 //! - `connections`, `connection`: its sockets on the simulated network.
@@ -37,7 +39,9 @@ mod stack;
 mod start_races;
 mod diagnosis;
 mod root;
+mod homes;
 mod jvm;
+mod alone;
 mod disk;
 mod stalls;
 mod connections;
@@ -87,13 +91,15 @@ use trial_world::{
     network::Network,
 };
 
-use self::{addresses::Addresses, ending::Ending, guest::Guest, jvm::JvmTuner, services::Services};
+use self::{
+    addresses::Addresses, ending::Ending, guest::Guest, homes::Homes, jvm::JvmTuner, services::Services,
+};
 pub(super) use self::{
     addresses::{address_of, server_at},
     connections::ending_of,
     disk::machine_fault,
 };
-pub use self::{hangs::on_hang, jvm::prepare_programs, stalls::on_stall};
+pub use self::{hangs::on_hang, stalls::on_stall};
 use super::{
     Inputs, ProgramOutcome, WarmUpWorld,
     judging::tell_judge,
@@ -104,6 +110,7 @@ pub(super) struct Programs {
     /// In the order of their nodes. They must be gone before the stage is.
     guests: Vec<Guest>,
     stage: Stage,
+    homes: Homes,
     services: Services,
     addresses: Addresses,
     book: ClusterBook,
@@ -137,6 +144,20 @@ struct Surroundings<'a> {
     /// What its machine has, if the cluster has security.
     security: Option<&'a NodeSecurity>,
     slots: &'a [Slot],
+}
+
+/// Fills the cache for a scenario, so that no run of a campaign spends its time limit on that. `tell` gets a sentence before
+/// each long step. Errors are left to the runs.
+pub fn prepare_programs(scenario: &Scenario, build: WarmUpWorld, tell: &mut dyn FnMut(&str)) {
+    if scenario.programs().any(|it| !it.prepare.is_empty())
+        && let Ok(stage) = crate::cache::stage_of(scenario)
+    {
+        let mut announce = |name: &str| {
+            tell(&format!("preparing the files of {name}, so that it starts faster from now on"))
+        };
+        let _ = Homes::of(scenario, &stage, &mut announce);
+    }
+    jvm::prepare_archives(scenario, build, tell);
 }
 
 /// Makes the programs of a scenario the processes of their nodes. Must be called before the first instant. Their
@@ -181,6 +202,10 @@ fn host_programs(
             return world.give_up_programs(None, why);
         }
     };
+    let homes = match Homes::of(scenario, &stage, &mut |_| ()) {
+        Ok(homes) => homes,
+        Err(why) => return world.give_up_programs(None, why),
+    };
     stage.keeps_waiting = world.share_progress();
     stage.set_seed(seed);
     let of_workload =
@@ -198,6 +223,7 @@ fn host_programs(
             services::https::trust_stubs(&mut program);
         }
         let mut guest = Guest::new(node, (name, nth), &program, scenario, seed, &stage, &addresses);
+        guest.machine.container.home = homes.directory_of(&program);
         guest.machine.rewriter = tuner(&program, node).map(|it| Box::new(it) as _);
         if node != VERIFY {
             guest.connections.bootstrap =
@@ -210,6 +236,7 @@ fn host_programs(
     let programs = Programs {
         guests,
         stage,
+        homes,
         services,
         book: addresses.book(scenario),
         on_kafka: false,
@@ -442,6 +469,7 @@ impl Programs {
         self.outcome.files_read = stage.files_read();
         self.outcome.paths_sought = stage.paths_sought();
         guests.iter().for_each(|it| JvmTuner::report(it, &mut self.outcome));
+        self.homes.report(&mut self.outcome);
         self.outcome.never_connected =
             guests.iter().all(|it| it.node == VERIFY || !it.has_reached_a_broker());
         self.outcome.cpu += stage.cpu().all;

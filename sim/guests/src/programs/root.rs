@@ -24,6 +24,7 @@ pub fn container(node: NodeId, program: &Program, scenario: &Scenario) -> Contai
         user: program.run_as.clone(),
         workdir: program.workdir.as_ref().map(Into::into),
         own_disk: program.own_disk,
+        home: None,
         volumes: program.volumes.iter().map(|it| volume(&VolumeEntry::of(it))).chain(tmpfs).collect(),
         private: private.into_iter().filter(|it| it.1).map(|it| it.0.into()).collect(),
         sees_disks: node == VERIFY && scenario.programs().any(Program::has_own_disk),

@@ -23,6 +23,10 @@ pub struct Program {
     /// `{name}` for the node's name and `{nth}` for its number, counted from 1. With an `image` it replaces `CMD`, and is optional.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
+    /// A command that fills its home directory before the run, such as the `initdb` of a database. It runs alone, with a
+    /// fixed seed and clock, and without variables, volumes or a network. The result is cached. Not with an `image`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub prepare: Vec<String>,
     /// A container image as its root file system: a name that your Docker, Podman or skopeo has, or the path of an OCI
     /// layout, a `docker save` archive or a folder. A path begins with `./`, and may end with `:TAG`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -8,9 +8,9 @@ use super::values::Span;
 /// The parts of a scenario whose times may be ranges.
 const PARTS: [&str; 3] = ["faults", "workload", "second_cluster"];
 /// Below these keys stand the user's own texts, or Kafka's settings.
-const TEXTS: [&str; 14] = [
+const TEXTS: [&str; 15] = [
     "run", "env", "headers", "name", "id", "topic", "topics", "group", "instance", "user", "pattern",
-    "topology", "input", "body",
+    "topology", "input", "body", "prepare",
 ];
 
 /// Writes the entries of `ranges` back into their places, so that `--set` can change them.

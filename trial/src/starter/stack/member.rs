@@ -55,6 +55,7 @@ pub struct Member {
     pub of_image: (Vec<String>, Vec<String>),
     pub entrypoint: Option<Vec<String>>,
     pub run: Vec<String>,
+    pub prepare: Vec<String>,
     pub env: BTreeMap<String, String>,
     pub hosts: BTreeSet<String>,
     /// Its ports on the host, each with its own.
@@ -150,6 +151,7 @@ impl Member {
         let mut all = given(json!({
             "name": (self.kind != MemberKind::Verify).then_some(&self.name),
             "run": self.run,
+            "prepare": self.prepare,
             "env": self.env,
             "hosts": self.hosts,
             "ready": ready,
@@ -176,12 +178,14 @@ impl Member {
             Probe::Log(text) => Some(format!("ready when it prints {text:?}")),
             Probe::Run(_) => Some("ready when the second command succeeds".into()),
         });
+        parts.extend((!self.prepare.is_empty()).then(|| "the last command prepares its files".into()));
         let command =
             if self.run.is_empty() && self.entrypoint.is_none() { &self.of_image.1 } else { &self.run };
         let own = [&self.entrypoint.as_ref().unwrap_or(&self.of_image.0)[..], command].concat();
         let probe = if let Probe::Run(words) = &self.probe { Some(words) } else { None };
         let all = [&own].into_iter().chain(probe).chain(self.destinations.iter().map(|it| &it.run));
-        let mut runs: Vec<String> = all.filter(|it| !it.is_empty()).map(|it| shell_line(it)).collect();
+        let mut runs: Vec<String> =
+            all.chain([&self.prepare]).filter(|it| !it.is_empty()).map(|it| shell_line(it)).collect();
         runs.dedup();
         ServiceLine { name: self.name.clone(), is: parts.join("; "), runs, needs: self.needs.clone() }
     }

@@ -8,6 +8,7 @@
 //! - `traffic`: the load and `verify`.
 //! - `stubs`: the stand-ins for outside APIs.
 //! - `secrets`: what stays out of the scenario.
+//! - `preparation`: what a recipe does before the run.
 //! - `cluster`, `advertised`: the brokers, and which of their addresses mislead clients.
 //! - `text`: the file.
 
@@ -23,6 +24,7 @@ mod supervision;
 mod traffic;
 mod stubs;
 mod secrets;
+mod preparation;
 mod cluster;
 mod advertised;
 mod text;
@@ -126,6 +128,7 @@ pub fn describe(
     let topics = Vec::from_iter(cluster.topics.iter().map(|it| it.name.clone()));
     let mut scenario = stack.topology(cluster, request.inputs)?;
     stack.hide_secrets(topics);
+    stack.prepare_databases();
     scenario.notes.splice(..0, std::mem::take(&mut stack.notes));
     scenario.text = text::scenario(request, &stack, &scenario);
     let services = stack.members.iter().map(Member::line).collect();

@@ -9,8 +9,7 @@ use super::{Stack, StackRequest, member::MemberKind};
 use crate::starter::existing::{DescribedScenario, comment, line, spaced, without_last_commas};
 
 /// The first keys of an entry. The others follow by the alphabet.
-const ORDER: &str =
-    "name image entrypoint run workdir method url topic rate input env env_file ready job after restart";
+const ORDER: &str = "name image entrypoint run prepare workdir method url topic rate input env env_file ready job after restart";
 /// A longer value has a line for each of its parts.
 const WIDTH: usize = 96;
 
@@ -100,7 +99,7 @@ fn field(out: &mut String, depth: usize, key: &str, value: &Value) {
             entry(out, depth + 1, fields);
             line(out, depth, "},");
         }
-        Value::Array(items) if short.len() > WIDTH && key != "run" => {
+        Value::Array(items) if short.len() > WIDTH && key != "run" && key != "prepare" => {
             line(out, depth, &format!("{key}: ["));
             items.iter().for_each(|it| line(out, depth + 1, &format!("{},", spaced(it))));
             line(out, depth, "],");

@@ -19,7 +19,7 @@ use super::{
 use crate::shown::ShowPath;
 
 /// A recipe keeps its data below this directory.
-const HOME: &str = "/trial/home";
+pub const HOME: &str = "/trial/home";
 
 impl Stack<'_> {
     /// Whether a container may see what another one writes to this volume.

@@ -8,18 +8,17 @@ use std::{
     time::Duration,
 };
 
-use trial_programs::{Container, Exit, Launch, Machine, Report, Stage};
+use trial_programs::{Container, Exit, Launch, Machine, Stage, Trouble};
 use trial_scenario::Scenario;
 
 use super::{ARCHIVES, class_path::ClassPath};
-use crate::cache::{self, InputPaths};
+use crate::{
+    cache::{self, InputPaths},
+    programs::alone::{self, AloneEnd},
+};
 
 const LIST: &str = "/trial/classes.list";
 const OUTPUT: &str = "/trial/dump";
-/// 1 January 2026, in nanoseconds.
-const WALL_CLOCK: u64 = 1_767_225_600_000_000_000;
-/// How long a command may take, in simulated nanoseconds.
-const LONGEST: u64 = 600_000_000_000;
 /// From this release on, an archive can have its classes loaded and linked (JEP 483).
 const LINKS_SINCE: u32 = 25;
 
@@ -114,21 +113,11 @@ impl ArchivedJvm {
 
 /// If the machine's command succeeds: the real place of [`OUTPUT`], and what it has printed. An error is one of the real machine.
 fn output_of(machine: &mut Machine, stage: &mut Stage) -> io::Result<Option<(PathBuf, String)>> {
-    let mut printed = String::new();
-    machine.start(stage, 1);
+    machine.start(stage, alone::SEED);
     let output = machine.seen_files(stage, "/".into()).share(OUTPUT.as_ref()).ok();
-    loop {
-        for report in machine.take_reports() {
-            match report {
-                Report::Printed(line) => printed.push_str(&line),
-                Report::Ended(exit) => {
-                    return Ok(output.filter(|_| exit == Exit::Code(0)).zip(Some(printed)));
-                }
-                Report::Broken(trial_programs::Trouble::Failed(why)) => return Err(io::Error::other(why)),
-                _ => {}
-            }
-        }
-        let Some(due) = machine.due().filter(|it| *it < LONGEST) else { return Ok(None) };
-        machine.run(stage, due, WALL_CLOCK);
+    match alone::finish(machine, stage) {
+        (AloneEnd::Exited(Exit::Code(0)), lines) => Ok(output.zip(Some(lines.concat()))),
+        (AloneEnd::Broken(Trouble::Failed(why)), _) => Err(io::Error::other(why)),
+        _ => Ok(None),
     }
 }

@@ -58,7 +58,7 @@ const LARGE: u64 = 12_000;
 
 /// Makes the class archives of a scenario, so that no run of a campaign spends its time limit on them. `tell` gets a
 /// sentence before each long step. Errors are left to the runs, and so are JVMs that the scenario does not show.
-pub fn prepare_programs(scenario: &Scenario, build: WarmUpWorld, tell: &mut dyn FnMut(&str)) {
+pub fn prepare_archives(scenario: &Scenario, build: WarmUpWorld, tell: &mut dyn FnMut(&str)) {
     let programs = scenario.programs().cloned().collect();
     let verify = scenario.verify.iter().map(|it| it.program()).collect();
     for (trainee, all) in [(Trainee::Programs, programs), (Trainee::Verify, verify)] {

@@ -17,6 +17,7 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     if program.entrypoint.iter().flatten().any(|it| it.contains('\0')) {
         it.report_at(at.key("entrypoint"), "a command cannot have the character 0", "remove it");
     }
+    preparation(it, program, at.key("prepare"));
     if program.run_as.is_some() && program.image.is_none() {
         it.report_at(
             at.key("run_as"),
@@ -46,6 +47,22 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
     }
     if program.stop_grace_period.is_some_and(|grace| grace.0.as_secs() > 3600) {
         it.report_at(at.key("stop_grace_period"), "`stop_grace_period` is out of range", "at most 1h");
+    }
+}
+
+fn preparation(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
+    const PLACEHOLDERS: [&str; 7] =
+        ["{env:", "{bootstrap}", "{name}", "{nth}", "{security}", "{user}", "{password}"];
+    if !program.prepare.is_empty() && program.image.is_some() {
+        it.report_at(at, "a program with an image has no `prepare`", "make it a `RUN` line of the image");
+    }
+    for (nth, word) in program.prepare.iter().enumerate() {
+        if word.contains('\0') {
+            it.report_at(at.nth(nth), "a command cannot have the character 0", "remove it");
+        } else if PLACEHOLDERS.iter().any(|it| word.contains(it)) {
+            let label = "its result is cached, and serves all instances";
+            it.report_at(at.nth(nth), "`prepare` gets no variables and no placeholders", label);
+        }
     }
 }
 

@@ -23,8 +23,20 @@ pub struct Recipe {
     pub durable_with: Option<&'static str>,
     /// The `STOPSIGNAL` of its image.
     pub stop_signal: Option<&'static str>,
+    /// Whether the script initialises the database and exits if it gets `TRIAL_PREPARE`.
+    pub preparation: Option<Preparation>,
     /// Variables of its clients, each with the server's variables and options that give its value. `=` begins a default.
     login: &'static [(&'static str, &'static [&'static str])],
+}
+
+/// The settings on which the files of a new database depend. The script uses prepared files only if it has the same.
+pub struct Preparation {
+    /// How the names of the variables begin.
+    pub on_variables: &'static [&'static str],
+    /// Whether the server's arguments count.
+    pub on_arguments: bool,
+    /// A directory with settings, which a volume may fill.
+    pub on_directory: Option<&'static str>,
 }
 
 const RECIPES: [Recipe; 4] = [
@@ -43,6 +55,11 @@ const RECIPES: [Recipe; 4] = [
         ],
         durable_with: None,
         stop_signal: Some("SIGINT"),
+        preparation: Some(Preparation {
+            on_variables: &["IMAGE_VERSION", "POSTGRES_INITDB_ARGS", "TZ", "LANG", "LC_"],
+            on_arguments: false,
+            on_directory: None,
+        }),
         login: &[
             ("PGUSER", &["POSTGRES_USER", "=postgres"]),
             ("PGPASSWORD", &["POSTGRES_PASSWORD"]),
@@ -60,6 +77,11 @@ const RECIPES: [Recipe; 4] = [
         of_bitnami: &[],
         durable_with: None,
         stop_signal: None,
+        preparation: Some(Preparation {
+            on_variables: &["IMAGE_NAME"],
+            on_arguments: true,
+            on_directory: Some("/etc/mysql"),
+        }),
         login: &[("MYSQL_PWD", &["MARIADB_ROOT_PASSWORD", "MYSQL_ROOT_PASSWORD"])],
     },
     Recipe {
@@ -73,6 +95,7 @@ const RECIPES: [Recipe; 4] = [
         of_bitnami: &[("REDIS_PASSWORD", "REQUIREPASS"), ("=--appendonly yes", "REDIS_ARGS")],
         durable_with: Some("--appendonly yes"),
         stop_signal: None,
+        preparation: None,
         login: &[("REDISCLI_AUTH", &["--requirepass", "REQUIREPASS"])],
     },
     Recipe {
@@ -89,6 +112,7 @@ const RECIPES: [Recipe; 4] = [
         ],
         durable_with: None,
         stop_signal: None,
+        preparation: None,
         login: &[],
     },
 ];

@@ -48,15 +48,40 @@ accounts() {
   fi
 }
 
+# The costly part of a first start. It depends only on `settings`: the accounts come later.
+initialise() {
+  if [ -n "$is_mariadb" ]; then
+    mariadb-install-db "$@" --datadir="$HOME/new" --auth-root-authentication-method=normal --skip-test-db --skip-name-resolve >/dev/null
+  else
+    "$server" "$@" --datadir="$HOME/new" --initialize-insecure
+    # Each server draws its own UUID.
+    rm ~/new/auto.cnf
+  fi
+}
+settings() { echo "$server $*" && { cat /etc/mysql/conf.d/* 2>/dev/null || true; }; }
+
+# The scenario's `prepare` does that part before the run, and Trial caches its files.
+if [ -n "$TRIAL_PREPARE" ]; then
+  initialise "$@"
+  settings "$@" >~/settings
+  exec mv ~/new ~/prepared
+fi
+
 # The data gets its name when it is complete, so a crash leaves no half of it.
 [ -d ~/data ] || (
   rm -rf ~/new
+  if [ -d ~/prepared ] && [ "$(<~/settings)" = "$(settings "$@")" ]; then
+    mv ~/prepared ~/new
+    sync
+  else
+    initialise "$@"
+  fi
   accounts >/run/accounts.sql
   if [ -n "$is_mariadb" ]; then
-    mariadb-install-db "$@" --datadir="$HOME/new" --auth-root-authentication-method=normal --skip-test-db --skip-name-resolve >/dev/null
     "$server" "$@" --datadir="$HOME/new" --bootstrap </run/accounts.sql
   else
-    "$server" "$@" --datadir="$HOME/new" --initialize-insecure --init-file=/run/accounts.sql
+    echo 'SHUTDOWN;' >>/run/accounts.sql
+    "$server" "$@" --datadir="$HOME/new" --skip-networking --init-file=/run/accounts.sql
   fi
   if compgen -G '/docker-entrypoint-initdb.d/*' >/dev/null; then
     client=$(command -v mysql || command -v mariadb || echo mysql)

@@ -14,28 +14,62 @@ export POSTGRES_USER=${POSTGRES_USER:-postgres}
 export POSTGRES_DB=${POSTGRES_DB:-$POSTGRES_USER}
 mkdir -p /run/postgresql
 options=(-c "unix_socket_directories=/run/postgresql,/tmp")
+eval "initdb_options=($POSTGRES_INITDB_ARGS)"
+settings="$(command -v initdb || true) $IMAGE_VERSION ${initdb_options[*]} $TZ $LANG"
+for name in "${!LC_@}"; do settings+=" $name=${!name}"; done
+
+single() { postgres --single -F -D ~/new -c exit_on_error=on -c log_min_error_statement=panic "$1" >/dev/null; }
+
+# The costly part of a first start. It depends only on `settings`: the user and the database get their names later.
+initialise() {
+  echo unset >/run/password
+  initdb --pgdata ~/new --username postgres --auth trust --no-sync --wal-segsize 1 --pwfile /run/password "${initdb_options[@]}" >/dev/null
+  # These make a start, a recovery and idle time cheap. None changes what a commit promises, and your arguments win.
+  printf '%s\n' shared_buffers=16MB bgwriter_delay=10s autovacuum=off jit=off >>~/new/postgresql.conf
+  [ "$(<~/new/PG_VERSION)" -lt 14 ] || echo recovery_init_sync_method=syncfs >>~/new/postgresql.conf
+  # Before PostgreSQL 15, every user may create tables.
+  if [[ $IMAGE_VERSION =~ ^(9|1[0-4])$ ]]; then
+    for database in template1 postgres; do single "$database" <<<'GRANT CREATE ON SCHEMA public TO PUBLIC'; done
+  fi
+  [ "$(<~/new/PG_VERSION)" -lt 15 ] || strategy='STRATEGY FILE_COPY'
+  single postgres <<<"CREATE DATABASE unnamed $strategy"
+}
+
+quoted() { echo "$1${2//$1/$1$1}$1"; }
+
+names() {
+  local password=NULL
+  [ -z "$POSTGRES_PASSWORD" ] || password=$(quoted "'" "${POSTGRES_PASSWORD%%$'\n'*}")
+  # ALTER ROLE cannot rename the user of the session.
+  echo "UPDATE pg_authid SET rolname = $(quoted "'" "$POSTGRES_USER") WHERE rolname = 'postgres'"
+  echo "ALTER ROLE $(quoted '"' "$POSTGRES_USER") PASSWORD $password"
+  case $POSTGRES_DB in
+    postgres) echo 'DROP DATABASE unnamed' ;;
+    unnamed) ;;
+    *) echo "ALTER DATABASE unnamed RENAME TO $(quoted '"' "$POSTGRES_DB")" ;;
+  esac
+}
+
+# The scenario's `prepare` does that part before the run, and Trial caches its files.
+if [ -n "$TRIAL_PREPARE" ]; then
+  initialise
+  echo "$settings" >~/settings
+  exec mv ~/new ~/prepared
+fi
 
 # The data gets its name when it is complete, so a crash leaves no half of it.
 [ -d ~/data ] || (
   export PGDATA=~/new PGUSER=$POSTGRES_USER PGHOST=/tmp
   rm -rf ~/new
-  printf '%s\n' "$POSTGRES_PASSWORD" >/run/password
-  eval "initdb --username \"\$PGUSER\" --auth trust --no-sync --wal-segsize 1 ${POSTGRES_PASSWORD:+--pwfile /run/password} $POSTGRES_INITDB_ARGS" >/dev/null
-  # These make a start, a recovery and idle time cheap. None changes what a commit promises, and your arguments win.
-  printf '%s\n' shared_buffers=16MB bgwriter_delay=10s autovacuum=off jit=off >>~/new/postgresql.conf
-  [ "$(<~/new/PG_VERSION)" -lt 14 ] || echo recovery_init_sync_method=syncfs >>~/new/postgresql.conf
+  if [ -d ~/prepared ] && [ "$(<~/settings)" = "$settings" ]; then
+    mv ~/prepared ~/new
+    sync
+  else
+    initialise
+  fi
+  single postgres <<<"$(names)"
   method=${POSTGRES_PASSWORD:+md5}
   echo "host all all all ${POSTGRES_HOST_AUTH_METHOD:-${method:-trust}}" >>~/new/pg_hba.conf
-  # Before PostgreSQL 15, every user may create tables.
-  if [[ $IMAGE_VERSION =~ ^(9|1[0-4])$ ]]; then
-    for database in template1 postgres; do
-      postgres --single -F -c exit_on_error=on "$database" >/dev/null <<<'GRANT CREATE ON SCHEMA public TO PUBLIC'
-    done
-  fi
-  if [ "$POSTGRES_DB" != postgres ]; then
-    [ "$(<~/new/PG_VERSION)" -lt 15 ] || strategy='STRATEGY FILE_COPY'
-    postgres --single -F -c exit_on_error=on postgres >/dev/null <<<"CREATE DATABASE \"${POSTGRES_DB//\"/\"\"}\" $strategy"
-  fi
   if compgen -G '/docker-entrypoint-initdb.d/*' >/dev/null; then
     pg_ctl --silent --wait --options "$(printf '%q ' "${options[@]}" "$@" -F -h '' -p "${PGPORT:-5432}")" start
     sql() { psql --quiet --no-psqlrc --set ON_ERROR_STOP=1 --dbname "$POSTGRES_DB" "$@"; }
