@@ -88,7 +88,7 @@ class Project:
         return Run(result["digest"], printed, options, source)
 
     def entries(self) -> set[Path]:
-        return {it for it in self.cache.glob("trial/programs/*") if it.is_dir()}
+        return {it for it in self.cache.glob("trial/starts/*") if it.is_dir()}
 
 
 @pytest.fixture
@@ -152,7 +152,7 @@ def test_branches_with_archives_have_the_digests_of_their_replays(it: Project) -
     result.expect("PASS", "training the JVM of app")
     summary = json.loads((it.folder.parent / "out/fuzz/1/summary.json").read_text())
     assert summary["starts"] == {"branches": 3, "fresh": {}}
-    assert len(list(it.cache.glob("trial/programs/*/classes.aot"))) == 2
+    assert len(list(it.cache.glob("trial/starts/*/classes.aot"))) == 2
 
 
 @pytest.mark.parametrize("java", [JAVA, *OLDER], ids=lambda java: java.parts[-3])

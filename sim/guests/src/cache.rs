@@ -122,7 +122,7 @@ impl<'a> Cache<'a> {
             fs::write(directory.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")?;
             Ok(Cache { directory: directory.canonicalize()?, stage })
         };
-        let usual = usual.and_then(|it| open(it.join("trial/programs")).ok());
+        let usual = usual.and_then(|it| open(it.join("trial/starts")).ok());
         usual.map_or_else(|| open(stage.working_directory().with_file_name("cache")), Ok)
     }
 
