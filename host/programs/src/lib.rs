@@ -57,7 +57,10 @@ pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSin
 pub use sockets::{Ending, LookupFault, NameServer, SocketId, Sockets};
 pub use stage::{Host, Stage, WORKING_DIRECTORY};
 pub use strace::{TracedCall, call_name};
-pub use trunk::{Branch, Forked, RunningBranch, StageMachines, Trunk, children::page_size};
+pub use trunk::{
+    Branch, Forked, RunningBranch, StageMachines, Trunk,
+    children::{depth as fork_depth, page_size},
+};
 
 /// What a machine tells its caller.
 #[derive(Clone, Debug, PartialEq, Eq)]

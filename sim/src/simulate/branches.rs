@@ -4,13 +4,14 @@
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
+    sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use trial_model::time::Instant;
 
-pub use super::trunk::{on_one_cpu, remove_files_of};
+pub use super::trunk::{fork_depth, fork_worker, on_one_cpu, remove_files_of};
 use super::{simulate, trunk::TrunkSlot};
 use crate::{Options, Run, Scenario, family::limb_seed};
 
@@ -48,6 +49,22 @@ impl RunStart {
 
 fn is_switched_to(mode: &str) -> bool {
     std::env::var_os("TRIAL_BRANCHES").is_some_and(|it| it == mode)
+}
+
+/// No branch starts while the result lives. A thread must hold it to work beside one that forks.
+pub fn hold_off_forks() -> MutexGuard<'static, ()> {
+    static FORKS: Mutex<()> = Mutex::new(());
+    FORKS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The connection between a process and its [worker](fork_worker). The two take turns.
+pub trait Line: Send + Sync {
+    /// Sends one line of text. An error shows when the other side does not answer.
+    fn send(&self, message: &str);
+    /// The next message, or `None` if the other side is gone. Once `goes_on` is false, the other side finds the line closed.
+    fn receive(&self, goes_on: &dyn Fn() -> bool) -> Option<String>;
+    /// Whether the other side has closed the line. Only the side whose turn it is may ask.
+    fn is_closed(&self) -> bool;
 }
 
 /// The run that the trunk follows, and the instant before which it stops.
@@ -112,10 +129,14 @@ impl Branches {
         receive(&mut line)?
     }
 
-    /// The same for variants that remove or move the fault that began at `began`, or later ones.
-    pub fn branch_before_fault(&mut self, scenario: &Scenario, seed: u64, began: Option<Instant>) {
-        const MOVED: u64 = Duration::from_millis(1_100).as_nanos() as u64;
-        self.branch_off(scenario, seed, began.map(|at| Instant(at.0 - MOVED.min(at.0 / 4))));
+    /// Ends the trunk. Later runs start afresh.
+    pub fn leave(&mut self) {
+        (self.course, self.trunk) = (None, TrunkSlot::default());
+    }
+
+    /// [`Branches::run_confirmed`] replays no branch. The caller confirms its result in another way.
+    pub fn trust(&mut self) {
+        self.is_faithful.get_or_insert(true);
     }
 
     /// Whether any run was a branch.
@@ -146,9 +167,12 @@ impl Branches {
         scenario: &Scenario,
         seed: u64,
         mut options: Options,
-        answer: impl Fn(&Run) -> T,
+        answer: impl Fn(Run) -> T,
     ) -> T {
-        let mut with_digest = |run: Run| (answer(&run), run.kept(), run.digest.hex());
+        let mut with_digest = |run: Run| {
+            let (kept, digest) = (run.kept(), judged_digest(&run));
+            (answer(run), kept, digest)
+        };
         let branch = match self.fork(scenario, seed, &mut options, &mut with_digest) {
             Ok((answered, kept, _)) if (kept || self.is_faithful.is_some()) && !RunStart::is_checked() => {
                 return answered;
@@ -156,7 +180,7 @@ impl Branches {
             other => other,
         };
         let plain = simulate(scenario, seed, options);
-        let replayed = plain.digest.hex();
+        let replayed = judged_digest(&plain);
         match branch {
             // A limit of real time may have ended the replay.
             Ok((.., digest)) if digest != replayed && plain.kept() && !plain.complete => {}
@@ -167,7 +191,7 @@ impl Branches {
             Err(why) if self.course.is_some() => RunStart::Fresh(why).print_check(seed, &replayed, &replayed),
             Err(_) => {}
         }
-        answer(&plain)
+        answer(plain)
     }
 
     fn fork<T: Serialize + DeserializeOwned>(
@@ -196,6 +220,12 @@ impl Branches {
             course => Ok(course),
         }
     }
+}
+
+/// The digest of a run, and after it a hash of its violations if it has any.
+fn judged_digest(run: &Run) -> String {
+    let violations = blake3::hash(format!("{:?}", run.violations).as_bytes()).to_hex();
+    run.digest.hex() + if run.kept() { "" } else { &violations[..8] }
 }
 
 /// The process that answers [`Branches::ask_limb`].

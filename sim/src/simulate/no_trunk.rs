@@ -1,10 +1,10 @@
 //! Stands in for `trunk.rs` where no real process can run.
 
-use std::{io, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
 use trial_model::time::Instant;
 
-use super::branches::Course;
+use super::branches::{Course, Line};
 use crate::{Options, Run, Scenario};
 
 const NEEDS_LINUX: &str = "branches need Linux on x86-64 or arm64";
@@ -51,3 +51,13 @@ pub fn on_one_cpu<T>(work: impl FnOnce() -> T) -> T {
 
 /// Runs leave no files here.
 pub fn remove_files_of(_: u32) {}
+
+/// No process is forked here.
+pub fn fork_depth() -> u32 {
+    0
+}
+
+/// No process is forked here.
+pub fn fork_worker(_: impl FnOnce(Arc<dyn Line>)) -> Option<Arc<dyn Line>> {
+    None
+}

@@ -7,7 +7,7 @@
 
 use std::{
     collections::BTreeSet,
-    io::{self, Read, Write},
+    io::{self, BufRead, BufReader, Read, Write},
     net::Shutdown,
     os::unix::net::UnixStream,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -15,14 +15,16 @@ use std::{
 };
 
 use trial_model::{config::Release, museum::Museum, time::Instant};
-pub use trial_programs::on_one_cpu;
 use trial_programs::{Branch, Forked, RunningBranch};
+pub use trial_programs::{fork_depth, on_one_cpu};
 
 use super::{
-    AllNodes, branches::Course, build, hosting, judging, put_reported_first, report, resolved, variant_seed,
+    AllNodes,
+    branches::{Course, Line, hold_off_forks},
+    build, hosting, judging, put_reported_first, report, resolved, variant_seed,
 };
 use crate::{
-    Engine, Options, Run, Scenario,
+    Action, Engine, Options, Run, Scenario,
     check::Judge,
     cpu::ThreadClock,
     family::branch_time,
@@ -53,6 +55,8 @@ struct Premises {
     unjudged: bool,
     stop_at_first: bool,
     timeline: bool,
+    /// If the settings that act are recorded: whether a fault fills a disk.
+    acted: Option<bool>,
     clients_wait: Duration,
 }
 
@@ -73,6 +77,9 @@ impl Premises {
             unjudged: options.unjudged,
             stop_at_first: options.stop_at_first,
             timeline: options.timeline,
+            acted: options
+                .acted
+                .then(|| scenario.faults.iter().any(|it| matches!(it.act, Action::FullDisk(_)))),
             clients_wait: options.clients_wait,
         }
     }
@@ -80,8 +87,17 @@ impl Premises {
     /// The options of a trunk, which has no readers and no end.
     fn options(&self) -> Options {
         let Premises { museum, unjudged, stop_at_first, timeline, clients_wait, .. } = *self;
-        let without = self.without.clone();
-        Options { museum, without, unjudged, stop_at_first, timeline, clients_wait, ..Options::default() }
+        let (without, acted) = (self.without.clone(), self.acted.is_some());
+        Options {
+            museum,
+            without,
+            unjudged,
+            stop_at_first,
+            timeline,
+            acted,
+            clients_wait,
+            ..Options::default()
+        }
     }
 }
 
@@ -145,7 +161,6 @@ impl TrunkSlot {
     ) -> Result<Vec<u8>, String> {
         let keeps_more = options.scribe.is_some()
             || options.keep_files.is_some()
-            || options.acted && scenario.kafka.is_none()
             || options.readers.iter().any(|it| it.capture().is_some() || !scenario.has_real_processes());
         if keeps_more || options.engine != Engine::Direct {
             return Err("the run is recorded from its start".into());
@@ -356,6 +371,7 @@ impl Trunk {
             Some(snapshot) => snapshot,
             None => trial_programs::Trunk::new(&mut stages(&mut self.world))?,
         };
+        let _alone = hold_off_forks();
         let forked = snapshot.fork(&mut stages(&mut self.world))?;
         self.snapshot = matches!(forked, Forked::Trunk(_)).then_some(snapshot);
         if self.snapshot.is_some() {
@@ -412,6 +428,66 @@ impl Trunk {
         let mut run = report(scenario, seed, outcome, panic, &self.names, options);
         put_reported_first(scenario, &mut run);
         Some(Run { cpu: self.cpu + began.elapsed() + run.cpu, ..run })
+    }
+}
+
+/// Forks the process, which must have no working thread but this one. The new process calls `serve`, and ends. `None` if
+/// the system refuses.
+pub fn fork_worker(serve: impl FnOnce(Arc<dyn Line>)) -> Option<Arc<dyn Line>> {
+    let alone = hold_off_forks();
+    let forked = trial_programs::Trunk::new(&mut []).and_then(|mut it| it.fork(&mut [])).ok()?;
+    drop(alone);
+    match forked {
+        Forked::Branch(branch) => {
+            if let Ok(socket) = branch.line.try_clone() {
+                serve(Arc::new(WorkerLine { socket, worker: None }));
+            }
+            branch.exit()
+        }
+        Forked::Trunk(worker) => {
+            Some(Arc::new(WorkerLine { socket: worker.line.try_clone().ok()?, worker: Some(worker) }))
+        }
+    }
+}
+
+struct WorkerLine {
+    socket: UnixStream,
+    /// `None` in the worker itself.
+    worker: Option<RunningBranch>,
+}
+
+impl Line for WorkerLine {
+    fn send(&self, message: &str) {
+        let _ = (&self.socket).write_all(format!("{message}\n").as_bytes());
+    }
+
+    fn receive(&self, goes_on: &dyn Fn() -> bool) -> Option<String> {
+        self.socket.set_read_timeout(Some(ASK_EVERY)).ok()?;
+        let (mut reader, mut bytes) = (BufReader::new(&self.socket), Vec::new());
+        while let Err(error) = reader.read_until(b'\n', &mut bytes) {
+            if error.kind() != io::ErrorKind::WouldBlock {
+                return None;
+            }
+            if !goes_on() {
+                let _ = self.socket.shutdown(Shutdown::Write);
+            }
+        }
+        bytes.pop().and_then(|_| String::from_utf8(bytes).ok())
+    }
+
+    fn is_closed(&self) -> bool {
+        let read = self.socket.set_nonblocking(true).and_then(|()| (&self.socket).read(&mut [0]));
+        let _ = self.socket.set_nonblocking(false);
+        read.is_ok()
+    }
+}
+
+impl Drop for WorkerLine {
+    /// A worker that ends by itself removes the files of its trunk.
+    fn drop(&mut self) {
+        if self.worker.is_some() && self.socket.shutdown(Shutdown::Write).is_ok() {
+            self.receive(&|| false);
+        }
     }
 }
 

@@ -56,6 +56,7 @@ mod remedy;
 mod reports;
 mod require;
 mod run_options;
+mod runner;
 mod scenario_errors;
 mod schema;
 mod secure_file;

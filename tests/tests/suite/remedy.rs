@@ -3,14 +3,15 @@
 use std::{fs, path::Path, process::Command, sync::Arc};
 
 use trial::{Scenario, scenario::Change};
-use trial_search::remedy::{Answer, Found, Limits, Question, Tried, search};
+use trial_library::runner::{Progress, Runner};
+use trial_search::remedy::{Answer, Found, Question, Tried, search};
 use trial_sim::judge::require::Required;
 use trial_tests::{root, scenario, searched, seed_of};
 
 fn answer(scenario: &Scenario, others: u64) -> Answer {
     let jobs = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let question = Question { scenario: scenario.clone(), seed: seed_of(scenario), others };
-    search(&question, &Limits { jobs, tell: Arc::new(|_| true) })
+    search(&question, Runner::default().with_jobs(Some(jobs)))
 }
 
 fn found(scenario: &Scenario, others: u64) -> Found {
@@ -380,8 +381,8 @@ fn settings_of_absent_groups_and_of_programs_are_not_tried() {
 /// A search that is stopped at the first wave with fewer candidates than `least`.
 fn stopped_below(scenario: &Scenario, least: usize) -> Found {
     let question = Question { scenario: scenario.clone(), seed: 1, others: 0 };
-    let tell = move |it: trial_search::remedy::Progress| it.step != "settings" || it.of >= least;
-    match search(&question, &Limits { jobs: 1, tell: Arc::new(tell) }) {
+    let tell = move |it: Progress| it.step != "settings" || it.of >= least;
+    match search(&question, Runner::default().telling(Arc::new(tell))) {
         Answer::Broken(found) => *found,
         other => panic!("nothing is broken: {other:?}"),
     }

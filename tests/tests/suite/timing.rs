@@ -4,13 +4,12 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::Command,
-    sync::Arc,
 };
 
 use serde_json::{Value, json};
 use trial::{Options, Run, Scenario, simulate};
-use trial_library::report::waits;
-use trial_search::remedy::{Answer, Found, Limits, Question, search};
+use trial_library::{report::waits, runner::Runner};
+use trial_search::remedy::{Answer, Found, Question, search};
 
 /// A scenario with three brokers and the topic `orders`, in which `more` replaces keys, also those of the topology.
 fn text(more: &Value) -> String {
@@ -57,7 +56,7 @@ fn billing(count: u32) -> Value {
 }
 
 fn remedy(scenario: Scenario) -> Found {
-    match search(&Question { scenario, seed: 1, others: 0 }, &Limits { jobs: 2, tell: Arc::new(|_| true) }) {
+    match search(&Question { scenario, seed: 1, others: 0 }, Runner::default().with_jobs(Some(2))) {
         Answer::Broken(found) => *found,
         other => panic!("nothing is broken: {other:?}"),
     }

@@ -5,6 +5,7 @@
 //! - `arguments`, `names`, `single_run`, `saved` and `exit` are what the programs `trial` and `trial-first` share.
 //! - `museum` has the stories of planted bugs.
 //! - `bucket` sorts failures into kinds.
+//! - `runner` runs variants of scenarios, within limits.
 //! - `explain` finds the wrong decision behind a failure, and compares runs.
 //! - `conversation` folds the requests and responses of users' programs.
 //! - `story` tells a run in plain sentences.
@@ -21,6 +22,7 @@ pub mod saved;
 pub mod exit;
 pub mod museum;
 pub mod bucket;
+pub mod runner;
 pub mod explain;
 pub mod conversation;
 pub mod story;

@@ -6,6 +6,7 @@ use std::{
     path::PathBuf,
     sync::{
         Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
         mpsc::{self, Receiver, RecvTimeoutError, SendError, Sender},
     },
     thread,
@@ -14,9 +15,11 @@ use std::{
 
 use clap::{Args, ValueEnum};
 use indicatif::ProgressBar;
-use trial_sim::{Options, Scenario, check::Violation, guests::stall::Stall, simulate};
+use trial_sim::{
+    Options, Scenario, check::Violation, guests::stall::Stall, simulate, simulate::branches::hold_off_forks,
+};
 
-use trial_library::report::waits;
+use trial_library::{report::waits, runner::Runner};
 
 use super::{
     Common, Exit, Format, Output,
@@ -31,8 +34,8 @@ use super::{
 use crate::{
     escape::markdown,
     explain::{
-        Case, Effort, Limits, Line, Look, Needed, Parts, RecordHistory, RecordName, Told, Turned, WHOLE,
-        document, needed_with, parts_with, show, show_chain, show_rest, turned_with,
+        Case, Limits, Line, Look, Needed, Parts, RecordHistory, RecordName, Told, Turned, WHOLE, document,
+        needed_with, parts_with, show, show_chain, show_rest, turned_with,
     },
     report::{
         Summary, Verdict, commands,
@@ -74,6 +77,9 @@ pub struct Explain {
     /// Time limit. With 0s there is none, and the result is the same on every machine.
     #[arg(long, value_name = "T", default_value = "60s")]
     time: Span,
+    /// Number of parallel runs. Default: the number of cores.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
     /// Format of the text. `--format json` prints one JSON document instead.
     #[arg(long = "as", value_enum, default_value_t = Form::Human)]
     form: Form,
@@ -150,6 +156,7 @@ fn search_and_tell(
     let search = Search {
         forks: if look == Look::Mermaid { 0 } else { usize::from(it.forks) },
         runs: if look == Look::Mermaid { 0 } else { it.runs },
+        jobs: it.jobs.map(usize::from),
         ends: (!it.time.0.is_zero()).then(|| began + it.time.0),
     };
     let progress = Progress::new(common, &search);
@@ -176,6 +183,7 @@ fn search_and_tell(
                 return Err(output.fail(Exit::Usage, &why));
             }
             Ok(mut answer) => {
+                let _working = hold_off_forks();
                 if let Answer::Needed(needed) = &mut answer {
                     needed.command.clone_from(&command);
                 }
@@ -189,12 +197,15 @@ fn search_and_tell(
                 let text = known.take(answer, look) + &more;
                 progress.say(&text, output);
             }
-            Err(RecvTimeoutError::Timeout) => progress.draw(&known, &effort),
+            Err(RecvTimeoutError::Timeout) => {
+                let _working = hold_off_forks();
+                progress.draw(&known, &effort);
+            }
             Err(RecvTimeoutError::Disconnected) => break,
         }
         let late = search.ends.is_some_and(|ends| Instant::now() >= ends);
         if (late || interrupt::interrupted()) && stopping.is_none() {
-            effort.stop();
+            effort.is_stopped.store(true, Ordering::Relaxed);
             stopping = Some(Instant::now());
         }
         // A stopped search sends what it has found so far. If it has found nothing yet, it may not answer in time.
@@ -355,7 +366,15 @@ fn nothing_to_explain(what: &str, scenario: &Scenario, seed: Seed, because: Opti
 struct Search {
     forks: usize,
     runs: u64,
+    jobs: Option<usize>,
     ends: Option<Instant>,
+}
+
+/// What the search shares with the thread that prints.
+#[derive(Default)]
+struct Effort {
+    runs: AtomicU64,
+    is_stopped: AtomicBool,
 }
 
 /// A part of the explanation. The parts come in this order.
@@ -377,7 +396,7 @@ impl Search {
         let (answers, receiver) = mpsc::channel();
         let own = effort.clone();
         // A closed channel means that the explanation was printed already.
-        thread::spawn(move || self.search(&scenario, seed, &own, &answers).ok());
+        thread::spawn(move || self.search(&scenario, seed, own, &answers).ok());
         (effort, receiver)
     }
 
@@ -385,7 +404,7 @@ impl Search {
         self,
         scenario: &Scenario,
         seed: u64,
-        effort: &Effort,
+        effort: Arc<Effort>,
         answers: &Sender<Answer>,
     ) -> Result<(), SendError<Answer>> {
         let Some(case) = Case::of(scenario, seed).map(Arc::new) else { return answers.send(Answer::Passes) };
@@ -395,19 +414,24 @@ impl Search {
             answers.send(Answer::Record(Box::new(history)))?;
         }
         answers.send(Answer::Stalls(stalls::of_run(scenario, seed)))?;
+        let runner =
+            &mut Runner::default().with_jobs(self.jobs).forking().telling(Arc::new(move |progress| {
+                effort.runs.store(progress.runs, Ordering::Relaxed);
+                !effort.is_stopped.load(Ordering::Relaxed)
+            }));
         if case.wrong.is_none() && !case.is_long() {
-            answers.send(Answer::Parts(parts_with(scenario, seed, check, effort)))?;
+            answers.send(Answer::Parts(parts_with(scenario, seed, check, runner)))?;
         }
         let left = || self.ends.map(|ends| ends.saturating_duration_since(Instant::now()));
         if self.runs > 0 {
             // If forks follow, half of the time remains for them.
             let time = left().map(|left| if self.forks > 0 { left / 2 } else { left });
             let limits = Limits { runs: self.runs, time };
-            let needed = needed_with(scenario, seed, check, &case.faults, limits, effort);
+            let needed = needed_with(scenario, seed, check, &case.faults, limits, runner);
             answers.send(Answer::Needed(Box::new(needed)))?;
         }
         if self.forks > 0 {
-            let turned = turned_with(scenario, seed, check, &lines, self.forks, left(), effort);
+            let turned = turned_with(scenario, seed, check, &lines, self.forks, left(), runner);
             answers.send(Answer::Turned(turned))?;
         }
         Ok(())
@@ -492,7 +516,7 @@ impl Progress {
             _ => ("chances", self.search.runs + self.search.forks as u64 * 12),
         };
         self.bar.set_length(most);
-        self.bar.set_position(effort.runs().min(most));
+        self.bar.set_position(effort.runs.load(Ordering::Relaxed).min(most));
         self.bar.set_message(what);
         self.bar.tick();
     }

@@ -11,12 +11,10 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use trial_library::runner::{Progress, Runner};
 
 use super::{Common, interrupt};
-use crate::{
-    scenario::values::Span,
-    search::lab::{Progress, Tell},
-};
+use crate::scenario::values::Span;
 
 /// True if progress bars are wanted and standard error is a terminal.
 pub fn shown(common: &Common) -> bool {
@@ -108,19 +106,20 @@ impl ManyRuns {
         }
     }
 
-    pub fn tell(&self) -> Tell {
+    /// The runner of a command that has no other thread.
+    pub fn runner(&self, jobs: Option<u16>) -> Runner {
         let watch = self.clone();
-        Arc::new(move |progress| {
+        Runner::default().with_jobs(jobs.map(usize::from)).forking().telling(Arc::new(move |progress| {
             watch.draw(progress);
             !interrupt::interrupted() && watch.time.is_none_or(|time| watch.began.elapsed() < time.0)
-        })
+        }))
     }
 
     pub fn stop(self) {
         self.bar.finish_and_clear();
     }
 
-    fn draw(&self, Progress { step, done, of }: Progress) {
+    fn draw(&self, Progress { step, done, of, .. }: Progress) {
         if self.bar.message() != step {
             self.bar.set_message(step);
         }

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     confirm::Cure,
-    remedy::{Answer, Found, Limits, Question, Tried, document, search, text},
+    remedy::{Answer, Found, Question, Tried, document, search, text},
     report::{
         commands::{path, program, set_option},
         test_report::{Outcome, TestCase, TestReport},
@@ -76,11 +76,9 @@ fn remedy(it: &Remedy, common: &Common, output: &mut Output) -> Result<Exit, Exi
     let mut seeded = subject.seeded(&RunOptions { on, ..it.options.clone() }, output)?;
     seeded.scenario.kafka.take_if(|_| it.confirm);
     it.require.add_to(&mut seeded.scenario, output)?;
-    let all = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let watch = ManyRuns::start(common, it.time);
-    let limits = Limits { jobs: it.jobs.map_or(all, usize::from), tell: watch.tell() };
     let question = Question { scenario: seeded.scenario, seed: seeded.seed.0, others: it.seeds };
-    let answer = search(&question, &limits);
+    let answer = search(&question, watch.runner(it.jobs));
     watch.stop();
     let scenario = &question.scenario;
     let found = match answer {

@@ -115,8 +115,13 @@ fn carry_out(it: &Shrink, common: &Common, output: &mut Output) -> Result<Exit, 
         time: (!it.time.0.is_zero()).then_some(it.time.0),
         jobs: it.jobs.map_or(all, usize::from),
     };
-    let wishes =
-        ShrinkOptions { same_bucket: it.same_bucket, keep: it.keep.clone(), rest: it.system.map(Rest::from) };
+    let wishes = ShrinkOptions {
+        same_bucket: it.same_bucket,
+        keep: it.keep.clone(),
+        rest: it.system.map(Rest::from),
+        may_fork: true,
+        ends_if_slow: false,
+    };
     let mut progress_display = ShrinkProgress::new(common, limits);
     let shrunk = shrink(&scenario, limits, &wishes, &mut |progress| progress_display.update(progress));
     progress_display.bar.finish_and_clear();

@@ -7,7 +7,8 @@ use std::{
 
 use clap::Args;
 use serde_json::{Value, json};
-use trial_sim::{Scenario, nth_seed};
+use trial_library::runner::Variant;
+use trial_sim::{Scenario, family::SMALL_FAMILY};
 
 use super::{
     Common, Exit, Format, Output,
@@ -29,7 +30,7 @@ use crate::{
         Change,
         values::{Seed, Span},
     },
-    search::{fuzz::Shard, lab::Lab},
+    search::{OtherSeeds, fuzz::Shard, planned},
     shown::ShowPath,
     sweep::{self, FILE, FORMAT, Point, Sweep, SweepPlan, SweptRun},
 };
@@ -184,16 +185,22 @@ fn carry_out(it: &SweepArgs, common: &Common, output: &mut Output) -> Result<Exi
     let (plan, scenarios) = plan(it, &subject.file, seed, output)?;
     // All points take turns, so a sweep that is stopped has some runs of each.
     let points = scenarios.len() as u64;
-    let indexes: Vec<u64> = (0..plan.seeds * points).filter(|index| it.shard.has(*index)).collect();
-    let seed_of =
-        |index: u64| if index < points { plan.base.0 } else { nth_seed(plan.base.0, index / points) };
+    let mut indexes: Vec<u64> = (0..plan.seeds * points).filter(|index| it.shard.has(*index)).collect();
+    let seeds = OtherSeeds::of(&scenarios, plan.base.0);
     let point_of = |index: u64| ((index + index / points) % points) as usize;
-    let work: Vec<_> = indexes.iter().map(|index| (&scenarios[point_of(*index)], seed_of(*index))).collect();
+    if seeds.share_starts() {
+        indexes.sort_by_key(|index| (index / points / SMALL_FAMILY, point_of(*index)));
+    }
+    let variant =
+        |nth: usize| Variant::whole(&scenarios[point_of(indexes[nth])], seeds.get(indexes[nth] / points));
     let watch = ManyRuns::start(common, it.time);
-    let lab = Lab::new(it.jobs.map(usize::from), watch.tell());
-    let runs = lab.run("sweep", &work, false, |nth, run| {
-        SweptRun::of(indexes[nth], point_of(indexes[nth]), work[nth].0, &run)
+    let mut runner = watch.runner(it.jobs).planning(planned);
+    runner.doing("sweep");
+    let runs = runner.run_all(indexes.len(), variant, |nth, run| {
+        SweptRun::of(indexes[nth], point_of(indexes[nth]), variant(nth).scenario, &run)
     });
+    let mut runs: Vec<SweptRun> = runs.into_iter().flatten().collect();
+    runs.sort_by_key(|it| it.index);
     watch.stop();
     let words = [path(&subject.file)].into_iter().chain(it.options.words());
     let words = words
@@ -205,10 +212,10 @@ fn carry_out(it: &SweepArgs, common: &Common, output: &mut Output) -> Result<Exi
         plan,
         arguments: words.collect::<Vec<_>>().join(" "),
         shards: vec![it.shard.nth],
-        runs: runs.into_iter().flatten().collect(),
+        runs,
         explanation: Vec::new(),
     };
-    if let Some(worst) = sweep.worst().filter(|_| !lab.is_stopped()) {
+    if let Some(worst) = sweep.worst().filter(|_| !runner.is_stopped()) {
         sweep.explanation = explanation(&scenarios[worst.point], worst);
     }
     let shard = if it.shard.of > 1 { format!("shard-{}", it.shard.nth) } else { String::new() };
@@ -217,9 +224,7 @@ fn carry_out(it: &SweepArgs, common: &Common, output: &mut Output) -> Result<Exi
 
 /// Repeats a run, to say where its longest wait went.
 fn explanation(scenario: &Scenario, swept: &SweptRun) -> Vec<(String, String)> {
-    let all = waits::of_run(&crate::search::planned(scenario, swept.seed.0), swept.seed.0, || {
-        !interrupt::interrupted()
-    });
+    let all = waits::of_run(&planned(scenario, swept.seed.0), swept.seed.0, || !interrupt::interrupted());
     let wait = match &swept.broken {
         Some((check, headline)) => waits::behind(&all, check, headline),
         None => all.iter().max_by_key(|it| it.took),

@@ -11,7 +11,7 @@ use std::{
     io::{self, Read, Write},
     os::unix::net::UnixStream,
     sync::{
-        Mutex, MutexGuard, PoisonError,
+        Arc, Barrier, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU32, Ordering},
     },
     thread::{self, JoinHandle},
@@ -87,8 +87,15 @@ pub(super) fn fork<'a>(processes: impl Iterator<Item = &'a mut Process>) -> io::
     note_start(branch);
     let processes: Vec<_> = processes.collect();
     let living = processes.iter().map(|it| it.real_id()).collect();
-    let reaper = thread::Builder::new().spawn(move || serve(branch, ids.0, living));
+    // A thread that starts holds locks of the allocator, and the next fork may follow at once.
+    let started = Arc::new(Barrier::new(2));
+    let own = started.clone();
+    let reaper = thread::Builder::new().spawn(move || {
+        own.wait();
+        serve(branch, ids.0, living)
+    });
     let reaper = reaper.inspect_err(|_| _ = kill_and_reap(branch))?;
+    started.wait();
     processes.into_iter().for_each(|it| it.owner = Some(branch));
     Ok(Forked::Trunk(RunningBranch { line: results.0, children: Children(Some((branch, reaper))) }))
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::variants::{ChangedRun, Lab};
+use super::variants::{ChangedRun, FaultVariants};
 use crate::scenario::fault_changes::{FaultChange, fault_ids, retained};
 
 /// The search looks for at most so many causes.
@@ -27,22 +27,22 @@ pub(super) struct FaultSets {
 }
 
 impl FaultSets {
-    pub(super) fn search(lab: &mut Lab) -> FaultSets {
-        let all = fault_ids(&lab.whole);
+    pub(super) fn search(variants: &mut FaultVariants) -> FaultSets {
+        let all = fault_ids(&variants.whole);
         let mut found = FaultSets { is_complete: true, ..FaultSets::default() };
         let mut queue: VecDeque<Vec<String>> = VecDeque::from([Vec::new()]);
         let (mut seen, mut tried) = (BTreeSet::new(), 0);
-        while let Some(removed) = queue.pop_front().filter(|_| !lab.stopped && tried < MOST_REMOVALS) {
+        while let Some(removed) = queue.pop_front().filter(|_| !variants.stopped() && tried < MOST_REMOVALS) {
             if found.removals.iter().any(|it| it.0.iter().all(|id| removed.contains(id))) {
                 continue;
             }
-            let rest = fault_ids(&retained(&lab.whole, |id| !removed.contains(id)));
+            let rest = fault_ids(&retained(&variants.whole, |id| !removed.contains(id)));
             let mut cause =
                 found.causes.iter().map(|it| &it.0).find(|it| it.iter().all(|id| rest.contains(id))).cloned();
             // One fault can hide another. So a single removal is tried even if it leaves a known cause.
             if removed.len() == 1 || (removed.len() > 1 && cause.is_none()) {
                 tried += usize::from(removed.len() > 1);
-                let run = lab.change(&FaultChange::Without(removed.clone()));
+                let run = variants.change(&FaultChange::Without(removed.clone()));
                 if !run.as_ref().is_some_and(ChangedRun::fails) {
                     found.is_complete &= run.is_some();
                     found.removals.extend(run.map(|run| (removed, run)));
@@ -51,7 +51,7 @@ impl FaultSets {
             }
             if cause.is_none()
                 && found.causes.len() < MOST_CAUSES
-                && let Some(new) = minimal(lab, rest, &all)
+                && let Some(new) = minimal(variants, rest, &all)
             {
                 cause = Some(new.0.clone());
                 found.causes.push(new);
@@ -65,7 +65,7 @@ impl FaultSets {
                 }
             }
         }
-        found.is_complete &= !lab.stopped && tried < MOST_REMOVALS;
+        found.is_complete &= !variants.stopped() && tried < MOST_REMOVALS;
         let order = |set: &FaultSet| all.iter().map(|id| !set.0.contains(id)).collect::<Vec<bool>>();
         found.causes.sort_by_cached_key(order);
         found.removals.sort_by_cached_key(|it| (it.0.len(), order(it)));
@@ -110,14 +110,14 @@ pub(super) fn listed(ids: &[String], word: &str) -> String {
 }
 
 /// Removes faults while the run fails: first all at once, then ever smaller groups, until no single one can go.
-fn minimal(lab: &mut Lab, mut kept: Vec<String>, all: &[String]) -> Option<FaultSet> {
+fn minimal(variants: &mut FaultVariants, mut kept: Vec<String>, all: &[String]) -> Option<FaultSet> {
     let mut stretch = kept.len();
-    while stretch > 0 && !lab.stopped {
+    while stretch > 0 && !variants.stopped() {
         let (mut at, before) = (0, kept.len());
-        while at < kept.len() && !lab.stopped {
+        while at < kept.len() && !variants.stopped() {
             let gone = &kept[at..kept.len().min(at + stretch)];
-            let fewer = fault_ids(&retained(&lab.whole, |id| kept.contains(id) && !gone.contains(id)));
-            if lab.change(&FaultChange::keeping(&fewer, all)).is_some_and(|it| it.fails()) {
+            let fewer = fault_ids(&retained(&variants.whole, |id| kept.contains(id) && !gone.contains(id)));
+            if variants.change(&FaultChange::keeping(&fewer, all)).is_some_and(|it| it.fails()) {
                 kept = fewer;
             } else {
                 at += stretch;
@@ -127,6 +127,7 @@ fn minimal(lab: &mut Lab, mut kept: Vec<String>, all: &[String]) -> Option<Fault
             stretch /= 2;
         }
     }
-    let run = lab.change(&FaultChange::keeping(&kept, all)).filter(|it| it.fails() && !lab.stopped)?;
+    let run =
+        variants.change(&FaultChange::keeping(&kept, all)).filter(|it| it.fails() && !variants.stopped())?;
     Some((kept, run))
 }

@@ -12,10 +12,11 @@ use trial_sim::{Scenario, nth_seed, run::FaultRecord};
 use super::{
     Case,
     fault_sets::{FaultSets, listed},
-    variants::{ChangedRun, Effort, Lab, Limits},
+    variants::{ChangedRun, FaultVariants, Limits},
 };
 use crate::{
     report::words::counted,
+    runner::{Moment, Runner},
     scenario::{
         fault_changes::{FaultChange, FaultTime, fault_ids, fault_mut, retained},
         file::Fault,
@@ -85,31 +86,28 @@ pub fn needed(
     done: &[FaultRecord],
     limits: Limits,
 ) -> Needed {
-    needed_with(scenario, seed, check, done, limits, &Effort::default())
+    needed_with(scenario, seed, check, done, limits, &mut Runner::default())
 }
 
-/// [`needed`], watched by another thread.
+/// [`needed`], with the workers and branches of `runner`.
 pub fn needed_with(
     scenario: &Scenario,
     seed: u64,
     check: &'static str,
     done: &[FaultRecord],
     limits: Limits,
-    effort: &Effort,
+    runner: &mut Runner,
 ) -> Needed {
-    let mut lab = Lab::new(scenario, seed, check, limits, effort);
-    let mut found = of_faults(&mut lab, scenario, seed, done, true);
-    let mut example = None;
-    for other in (1..=SEEDS).map(|nth| nth_seed(seed, nth)) {
-        let Some(run) = lab.run(scenario, other, format!("--seed {other:#x}")) else { break };
-        found.seeds = (found.seeds.0 + usize::from(run.fails()), found.seeds.1 + 1);
-        example = example.or(run.fails().then_some(run));
-    }
-    if let Some(run) = example {
+    let mut variants = FaultVariants::new(scenario, seed, check, limits, runner);
+    let mut found = of_faults(&mut variants, scenario, seed, done, true);
+    let seeds: Vec<u64> = (1..=SEEDS).map(|nth| nth_seed(seed, nth)).collect();
+    let others = variants.run_seeds(scenario, &seeds);
+    found.seeds = (others.iter().filter(|it| it.fails()).count(), others.len());
+    if let Some(run) = others.into_iter().find(ChangedRun::fails) {
         let what = format!("this seed: {} of {} other seeds fail too", found.seeds.0, found.seeds.1);
         found.state("NOT NEEDED", what, vec![run]);
     }
-    Needed { runs: lab.runs, stopped: lab.stopped, ..found }
+    Needed { runs: variants.runs(), stopped: variants.stopped(), ..found }
 }
 
 impl Case {
@@ -118,13 +116,22 @@ impl Case {
     pub fn needed_faults(&self, scenario: &Scenario, seed: u64, runs: Option<u64>) -> Needed {
         let affordable = (PAGE_LIMITS.1 / self.reported_events.max(1)).min(PAGE_LIMITS.0);
         let is_slow = scenario.starts_commands() || scenario.kafka.is_some() || affordable < 2;
-        let (runs, effort) = (runs.unwrap_or(if is_slow { 0 } else { affordable }), Effort::default());
+        let runs = runs.unwrap_or(if is_slow { 0 } else { affordable });
         if runs == 0 {
             return Needed { stopped: true, ..Needed::default() };
         }
-        let mut lab = Lab::new(scenario, seed, self.violation.check, Limits { runs, time: None }, &effort);
-        let found = of_faults(&mut lab, scenario, seed, &self.faults, false);
-        Needed { runs: lab.runs, stopped: lab.stopped, ..found }
+        // A page has other threads. Only the start of real processes is worth a fork there.
+        let mut runner =
+            if scenario.has_real_processes() { Runner::default().forking() } else { Runner::default() };
+        let mut variants = FaultVariants::new(
+            scenario,
+            seed,
+            self.violation.check,
+            Limits { runs, time: None },
+            &mut runner,
+        );
+        let found = of_faults(&mut variants, scenario, seed, &self.faults, false);
+        Needed { runs: variants.runs(), stopped: variants.stopped(), ..found }
     }
 }
 
@@ -135,28 +142,28 @@ impl Needed {
 }
 
 fn of_faults(
-    lab: &mut Lab,
+    variants: &mut FaultVariants,
     scenario: &Scenario,
     seed: u64,
     done: &[FaultRecord],
     with_times: bool,
 ) -> Needed {
-    lab.branches.branch_before_fault(&lab.whole, seed, done.first().map(|it| it.at));
+    variants.runner.branch_before(&variants.whole, seed, Moment::Fault(done.first().map(|it| it.at)));
     let name = |id: &str| {
         let what = done.iter().find(|record| record.id == id).map_or("fault", |record| record.what.as_str());
         // The duration is searched.
         what.split(" for ").next().unwrap_or(what).to_string()
     };
     let described = |id: &String| format!("{} (`{id}`)", name(id));
-    let (all, sets) = (fault_ids(&lab.whole), FaultSets::search(lab));
+    let (all, sets) = (fault_ids(&variants.whole), FaultSets::search(variants));
     let (involved, spare): (Vec<String>, Vec<String>) =
         all.iter().cloned().partition(|id| sets.causes.iter().any(|it| it.0.contains(id)));
     // After a limit, any of the other faults may be part of one more cause.
     let mut found = Needed { untried: if sets.is_complete { 0 } else { spare.len() }, ..Needed::default() };
     let without_spare =
         (sets.is_complete && !spare.is_empty()).then(|| FaultChange::keeping(&involved, &all));
-    let without_spare = without_spare.and_then(|it| lab.change(&it)).filter(ChangedRun::fails);
-    let of_stubs = without_stub_faults(lab, scenario, seed);
+    let without_spare = without_spare.and_then(|it| variants.change(&it)).filter(ChangedRun::fails);
+    let of_stubs = without_stub_faults(variants, scenario, seed);
     if !sets.causes.is_empty() {
         let stubs = if scenario.has_stub_faults() { " (apart from the faults of stubs)" } else { "" };
         found.state("CAUSE", sets.summary() + stubs, Vec::new());
@@ -168,16 +175,13 @@ fn of_faults(
     }
     for (ids, run) in sets.removals.iter().filter(|it| it.0.len() == 1) {
         let (id, mut runs) = (&ids[0], vec![run.clone()]);
-        let has_dependents = fault_ids(&retained(&lab.whole, |it| it != id)).len() + 1 < all.len();
+        let has_dependents = fault_ids(&retained(&variants.whole, |it| it != id)).len() + 1 < all.len();
         let more = if has_dependents { " and what it triggers" } else { "" };
         found.needs.push(Need { what: name(id), room: format!("without it{more}: {}", run.result) });
         if with_times {
-            lab.branches.branch_before_fault(
-                &lab.whole,
-                seed,
-                done.iter().find(|it| it.id == *id).map(|it| it.at),
-            );
-            for (key, ends) in boundaries(lab, id) {
+            let began = done.iter().find(|it| it.id == *id).map(|it| it.at);
+            variants.runner.branch_before(&variants.whole, seed, Moment::Fault(began));
+            for (key, ends) in boundaries(variants, id) {
                 found.needs.push(Boundary::need(&name(id), key, &ends));
                 runs.extend(Boundary::runs(ends));
             }
@@ -214,7 +218,7 @@ fn of_faults(
 }
 
 /// The run with reliable stubs. `None` if they are reliable already, or a limit was reached.
-fn without_stub_faults(lab: &mut Lab, scenario: &Scenario, seed: u64) -> Option<ChangedRun> {
+fn without_stub_faults(variants: &mut FaultVariants, scenario: &Scenario, seed: u64) -> Option<ChangedRun> {
     let mut reliable = scenario.has_stub_faults().then(|| scenario.clone())?;
     reliable.remove_stub_faults();
     let mut options: Vec<String> = Vec::new();
@@ -222,28 +226,30 @@ fn without_stub_faults(lab: &mut Lab, scenario: &Scenario, seed: u64) -> Option<
         let unset = |key| format!("--set workload.{nth}.{}.{key}=null", actor.key());
         options.extend(actor.own_faults().into_iter().map(unset));
     }
-    lab.run(&reliable, seed, options.join(" "))
+    variants.run(&reliable, seed, options.join(" "))
 }
 
 /// How short, how early and how late a needed fault may be. A search that a limit has ended is left out.
-fn boundaries(lab: &mut Lab, id: &str) -> Vec<(&'static str, Vec<Boundary>)> {
-    let Some(Fault { lasts, when, .. }) = fault_mut(&mut lab.whole, id).cloned() else { return Vec::new() };
+fn boundaries(variants: &mut FaultVariants, id: &str) -> Vec<(&'static str, Vec<Boundary>)> {
+    let Some(Fault { lasts, when, .. }) = fault_mut(&mut variants.whole, id).cloned() else {
+        return Vec::new();
+    };
     let set =
         |key: &'static str, to: Duration| FaultChange::Set(FaultTime { id: id.into(), key, value: Span(to) });
     let mut all = Vec::new();
     if let Some(Span(lasts)) = lasts {
         let shortest =
-            Boundary::find(lasts, (lasts > EXACT).then_some(EXACT), |to| lab.change(&set("for", to)));
-        all.extend((!lab.stopped).then(|| ("for", vec![shortest])));
+            Boundary::find(lasts, (lasts > EXACT).then_some(EXACT), |to| variants.change(&set("for", to)));
+        all.extend((!variants.stopped()).then(|| ("for", vec![shortest])));
     }
     let key = if when.at.is_some() { "at" } else { "delay" };
     let base = when.at.or(when.delay).map_or(Duration::ZERO, |it| it.0);
-    let mut moved = |to: Duration| lab.change(&set(key, to));
+    let mut moved = |to: Duration| variants.change(&set(key, to));
     let strides = || std::iter::successors(Some(EXACT), |it| Some(*it * 4)).take_while(|it| *it <= FAR);
     let earliest = Boundary::find(base, strides().map_while(|by| round(base).checked_sub(by)), &mut moved);
     let latest = Boundary::find(base, strides().map(|by| round(base) + by), &mut moved);
-    let key = if when.at.is_some() && lab.whole.waits_for_stack() { "at readiness +" } else { key };
-    all.extend((!lab.stopped).then(|| (key, vec![earliest, latest])));
+    let key = if when.at.is_some() && variants.whole.waits_for_stack() { "at readiness +" } else { key };
+    all.extend((!variants.stopped()).then(|| (key, vec![earliest, latest])));
     all
 }
 

@@ -7,10 +7,11 @@ use trial_sim::{Scenario, nth_seed};
 
 use super::{
     recorded, setup_of,
-    variants::{Effort, breaks},
+    variants::{until_violation, violates},
 };
 use crate::{
     explain::diff::{Parting, Side, parting},
+    runner::Runner,
     scenario::fault_changes::{FaultChange, fault_ids, with_drawn_faults},
 };
 
@@ -31,11 +32,11 @@ const SEEDS: u64 = 4;
 
 /// The nearest passing run to one that breaks `check`.
 pub fn parts(scenario: &Scenario, seed: u64, check: &str) -> Option<Parts> {
-    parts_with(scenario, seed, check, &Effort::default())
+    parts_with(scenario, seed, check, &mut Runner::default())
 }
 
-/// [`parts`], watched by another thread. If that thread ends the search early, the nearest run so far is returned.
-pub fn parts_with(scenario: &Scenario, seed: u64, check: &str, effort: &Effort) -> Option<Parts> {
+/// [`parts`], with `runner`. If that is stopped, the nearest run so far is returned.
+pub fn parts_with(scenario: &Scenario, seed: u64, check: &str, runner: &mut Runner) -> Option<Parts> {
     let written = with_drawn_faults(scenario, seed);
     let mut variants: Vec<(String, String, Scenario, u64)> = Vec::new();
     for id in fault_ids(&written).into_iter().rev().take(FAULTS) {
@@ -49,10 +50,10 @@ pub fn parts_with(scenario: &Scenario, seed: u64, check: &str, effort: &Effort) 
     let failing = side(&written, seed);
     let mut best: Option<Parts> = None;
     for (how, options, variant, seed) in variants {
-        if effort.is_stopped() {
+        let Some(fails) = runner.run(|| until_violation(&variant, seed), |run| violates(&run, check)) else {
             break;
-        }
-        if breaks(&variant, seed, check, effort) || effort.is_stopped() {
+        };
+        if fails {
             continue;
         }
         let other = side(&variant, seed);

@@ -7,12 +7,13 @@
 use std::time::{Duration, Instant as RealTime};
 
 use trial_model::{rng::Rng, time::Instant};
-use trial_sim::{Options, Scenario, simulate::branches::Branches};
+use trial_sim::Scenario;
 
 use super::{
     Line,
-    variants::{Effort, violates},
+    variants::{until_violation, violates},
 };
+use crate::runner::{Moment, Runner};
 
 /// The share of forks that fail, at each moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,10 +44,10 @@ pub fn turned(
     forks: usize,
     time: Option<Duration>,
 ) -> Turned {
-    turned_with(scenario, seed, check, chain, forks, time, &Effort::default())
+    turned_with(scenario, seed, check, chain, forks, time, &mut Runner::default())
 }
 
-/// [`turned`], watched by another thread.
+/// [`turned`], with the workers and branches of `runner`.
 pub fn turned_with(
     scenario: &Scenario,
     seed: u64,
@@ -54,25 +55,24 @@ pub fn turned_with(
     chain: &[Line],
     forks: usize,
     time: Option<Duration>,
-    effort: &Effort,
+    runner: &mut Runner,
 ) -> Turned {
-    let began = RealTime::now();
+    runner.limit(None, time.map(|time| RealTime::now() + time));
     let mut moments: Vec<Instant> = chain.iter().filter(|line| !line.broken).map(|line| line.at).collect();
     moments.dedup();
     let skip = moments.len().saturating_sub(POINTS);
     let mut turned = Turned { forks, ..Turned::default() };
-    let mut branches = Branches::default();
     for at in moments.into_iter().skip(skip) {
-        branches.branch_off(scenario, seed, Some(at));
-        let mut failed = 0;
-        for nth in 0..forks {
-            if time.is_some_and(|time| began.elapsed() >= time) || effort.is_stopped() {
-                turned.stopped = true;
-                return turned;
-            }
-            let options = Options { reseed: Some((at, fork_seed(seed, at, nth))), ..Options::default() };
-            failed += usize::from(violates(&mut branches, scenario, seed, check, options, effort));
-        }
+        runner.branch_before(scenario, seed, Moment::Instant(at));
+        let fork = |nth| {
+            let mut variant = until_violation(scenario, seed);
+            variant.options.reseed = Some((at, fork_seed(seed, at, nth)));
+            variant
+        };
+        let failed = runner.run_all(forks, fork, |_, run| usize::from(violates(&run, check)));
+        let Some(failed) = failed.into_iter().sum::<Option<usize>>() else {
+            return Turned { stopped: true, ..turned };
+        };
         turned.points.push((at, failed));
     }
     turned

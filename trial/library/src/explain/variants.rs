@@ -1,21 +1,20 @@
-//! Runs variants of a failing scenario, within limits. Each variant has the options of `trial run` that make it.
+//! The variants of a failing scenario. Each has the options of `trial run` that make it.
 
 use std::{
     collections::BTreeMap,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, AtomicU64, Ordering},
-    },
     time::{Duration, Instant as RealTime},
 };
 
 use serde::Serialize;
-use trial_sim::{
-    Options, Scenario,
-    simulate::{branches::Branches, looked_at},
+use trial_sim::{Options, Run, Scenario, simulate::looked_at};
+
+use crate::{
+    runner::{Runner, Variant},
+    scenario::fault_changes::{FaultChange, fault_ids, with_drawn_faults},
 };
 
-use crate::scenario::fault_changes::{FaultChange, fault_ids, with_drawn_faults};
+/// So many other seeds run together.
+const TOGETHER: usize = 10;
 
 /// The limits of the search.
 #[derive(Clone, Copy, Debug)]
@@ -24,38 +23,6 @@ pub struct Limits {
     pub runs: u64,
     /// For how long at most; `None` for no limit.
     pub time: Option<Duration>,
-}
-
-/// A search as another thread sees it: how many runs it took so far. The other thread can end it early.
-#[derive(Debug, Default)]
-pub struct Effort {
-    runs: AtomicU64,
-    stopped: Arc<AtomicBool>,
-}
-
-impl Effort {
-    /// How many runs were started.
-    pub fn runs(&self) -> u64 {
-        self.runs.load(Ordering::Relaxed)
-    }
-
-    /// Ends the search, and the run that is under way.
-    pub fn stop(&self) {
-        self.stopped.store(true, Ordering::Relaxed);
-    }
-
-    /// Whether the search was ended.
-    pub fn is_stopped(&self) -> bool {
-        self.stopped.load(Ordering::Relaxed)
-    }
-
-    fn flag(&self) -> Arc<AtomicBool> {
-        self.stopped.clone()
-    }
-
-    fn count(&self) {
-        self.runs.fetch_add(1, Ordering::Relaxed);
-    }
 }
 
 /// A variant that was run.
@@ -75,44 +42,39 @@ impl ChangedRun {
     }
 }
 
-/// Runs the variants.
-pub(super) struct Lab<'a> {
+/// Asks whether variants still fail a check.
+pub(super) struct FaultVariants<'a> {
     /// The scenario with all faults written out.
     pub(super) whole: Scenario,
-    pub(super) runs: u64,
-    /// Whether a limit was reached.
-    pub(super) stopped: bool,
-    pub(super) branches: Branches,
+    pub(super) runner: &'a mut Runner,
     check: &'static str,
     seed: u64,
-    most_runs: u64,
-    ends: Option<RealTime>,
-    effort: &'a Effort,
+    runs_before: u64,
     /// The runs with some of the faults, by their ids.
     subsets: BTreeMap<Vec<String>, ChangedRun>,
 }
 
-impl<'a> Lab<'a> {
+impl<'a> FaultVariants<'a> {
     pub(super) fn new(
         scenario: &Scenario,
         seed: u64,
         check: &'static str,
         limits: Limits,
-        effort: &'a Effort,
-    ) -> Lab<'a> {
-        Lab {
-            // Browsers have no such clock, and ask for no time limit.
-            ends: limits.time.map(|time| RealTime::now() + time),
-            whole: with_drawn_faults(scenario, seed),
-            runs: 0,
-            stopped: false,
-            branches: Branches::default(),
-            check,
-            seed,
-            most_runs: limits.runs,
-            effort,
-            subsets: BTreeMap::new(),
-        }
+        runner: &'a mut Runner,
+    ) -> FaultVariants<'a> {
+        let (runs_before, whole) = (runner.runs(), with_drawn_faults(scenario, seed));
+        // Browsers have no such clock, and ask for no time limit.
+        runner.limit(runs_before.checked_add(limits.runs), limits.time.map(|time| RealTime::now() + time));
+        FaultVariants { whole, runner, check, seed, runs_before, subsets: BTreeMap::new() }
+    }
+
+    pub(super) fn runs(&self) -> u64 {
+        self.runner.runs() - self.runs_before
+    }
+
+    /// Whether a limit was reached.
+    pub(super) fn stopped(&self) -> bool {
+        self.runner.is_stopped()
     }
 
     /// `None` if the change is invalid, or a limit was reached.
@@ -132,11 +94,36 @@ impl<'a> Lab<'a> {
 
     /// `None` if a limit was reached.
     pub(super) fn run(&mut self, variant: &Scenario, seed: u64, options: String) -> Option<ChangedRun> {
+        let failed = self.runner.run(|| until_violation(variant, seed), violations)?;
+        self.result(variant, seed, options, failed)
+    }
+
+    /// The runs with these seeds, as far as the limits allow.
+    pub(super) fn run_seeds(&mut self, scenario: &Scenario, seeds: &[u64]) -> Vec<ChangedRun> {
+        let mut all = Vec::new();
+        for seeds in seeds.chunks(TOGETHER) {
+            let variant = |nth: usize| until_violation(scenario, seeds[nth]);
+            let runs = self.runner.run_all(seeds.len(), variant, |_, run| violations(run));
+            let result = |(seed, failed): (&u64, Option<_>)| {
+                self.result(scenario, *seed, format!("--seed {seed:#x}"), failed?)
+            };
+            all.extend(seeds.iter().zip(runs).map_while(result));
+        }
+        all
+    }
+
+    /// `failed` is of the run up to its first violation.
+    fn result(
+        &mut self,
+        variant: &Scenario,
+        seed: u64,
+        options: String,
+        mut failed: Vec<(String, String)>,
+    ) -> Option<ChangedRun> {
         let (check, judged) = (self.check, looked_at(variant, &Default::default()));
-        let mut failed = self.failures(variant, seed, true)?;
         // The check may still fail after another one.
         if !failed.is_empty() && failed.iter().all(|it| it.0 != check) {
-            failed = self.failures(variant, seed, false)?;
+            failed = self.runner.run(|| Variant::whole(variant, seed), violations)?;
         }
         let headline = failed.iter().find(|it| it.0 == check).map(|it| it.1.clone());
         let result = match failed.iter().find(|it| judged.iter().any(|name| *name == it.0)) {
@@ -146,59 +133,18 @@ impl<'a> Lab<'a> {
         };
         Some(ChangedRun { options, result, headline })
     }
-
-    fn failures(
-        &mut self,
-        variant: &Scenario,
-        seed: u64,
-        stop_at_first: bool,
-    ) -> Option<Vec<(String, String)>> {
-        let late = self.ends.is_some_and(|ends| RealTime::now() >= ends);
-        self.stopped |= late || self.runs >= self.most_runs || self.effort.is_stopped();
-        if self.stopped {
-            return None;
-        }
-        self.runs += 1;
-        let options = Options { stop_at_first, ..Options::default() };
-        let failed = violations(&mut self.branches, variant, seed, options, self.effort);
-        self.stopped |= self.effort.is_stopped();
-        (!self.stopped).then_some(failed)
-    }
 }
 
-/// Whether a run fails a check. `false` if the search was ended meanwhile.
-pub(super) fn breaks(scenario: &Scenario, seed: u64, check: &str, effort: &Effort) -> bool {
-    violates(&mut Branches::default(), scenario, seed, check, Options::default(), effort)
+/// A run that ends at its first violation.
+pub(super) fn until_violation(scenario: &Scenario, seed: u64) -> Variant<'_> {
+    Variant { scenario, seed, options: Options { stop_at_first: true, ..Options::default() } }
 }
 
-/// Runs a scenario until its first violation, and says whether `check` reported it.
-pub(super) fn violates(
-    branches: &mut Branches,
-    scenario: &Scenario,
-    seed: u64,
-    check: &str,
-    options: Options,
-    effort: &Effort,
-) -> bool {
-    let options = Options { stop_at_first: true, ..options };
-    violations(branches, scenario, seed, options, effort).iter().any(|it| it.0 == check)
-        && !effort.is_stopped()
+pub(super) fn violates(run: &Run, check: &str) -> bool {
+    run.violations.iter().any(|it| it.check == check)
 }
 
 /// The check and the headline of each violation.
-fn violations(
-    branches: &mut Branches,
-    scenario: &Scenario,
-    seed: u64,
-    options: Options,
-    effort: &Effort,
-) -> Vec<(String, String)> {
-    effort.count();
-    // The callback borrows nothing, because the run may use a thread of its own.
-    let stopped = effort.flag();
-    let progress = Box::new(move |_| !stopped.load(Ordering::Relaxed));
-    let options = Options { engine: trial_sim::Engine::Direct, progress: Some(progress), ..options };
-    branches.run_confirmed(scenario, seed, options, |run| {
-        run.violations.iter().map(|it| (it.check.to_string(), it.headline.clone())).collect()
-    })
+fn violations(run: Run) -> Vec<(String, String)> {
+    run.violations.into_iter().map(|it| (it.check.to_string(), it.headline)).collect()
 }

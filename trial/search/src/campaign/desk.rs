@@ -12,6 +12,7 @@ use super::{
     failures::list::kind_in,
     lengths::KnownLengths,
     pool::{WorkerCommand, WorkerDeath, WorkerReply, WorkerSlot},
+    replays::KnownReplays,
     wire::{BranchRequest, Explanation, JudgeEngine, WorkerRequest, WorkerResponse},
 };
 use crate::{
@@ -40,6 +41,8 @@ pub struct RunExecutor<'a> {
     pub files: BTreeMap<String, (String, String)>,
     /// The causes of the failures so far.
     pub causes: KnownCauses,
+    /// The replays that also confirm a kind of failure.
+    pub replays: KnownReplays,
     /// Which runs fail only because they are long.
     pub lengths: KnownLengths,
     /// When the campaign began.
@@ -128,8 +131,10 @@ impl RunExecutor<'_> {
         // After an interruption or a timeout the branch stands. Its bucket is confirmed at the end.
         if start == RunStart::Branch
             && needs_replay
-            && let Some(plain) =
-                self.try_one(worker, proposal)?.filter(|it| it.0.failure != Some(Failure::TooLong))
+            && let Some(plain) = match self.replay_branch(proposal, &tried) {
+                None => self.try_one(worker, proposal)?.filter(|it| it.0.failure != Some(Failure::TooLong)),
+                same => same,
+            }
         {
             start.print_check(proposal.seed, &digest, &plain.0.digest);
             if (&plain.0.digest, &plain.1, &plain.0.against) != (&digest, &tried.1, &tried.0.against) {

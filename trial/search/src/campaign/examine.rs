@@ -8,7 +8,7 @@ use super::{
     plan::Plan,
     pool::{WorkerReply, WorkerSlot},
     totals::CampaignTotals,
-    wire::{JudgeEngine, WorkerRequest, WorkerResponse},
+    wire::{JudgeEngine, ReportedRun, WorkerRequest, WorkerResponse},
 };
 use crate::{
     explain::is_requirement,
@@ -26,7 +26,7 @@ use crate::{
     },
     search::{
         fuzz::{Failure, FoundFailure, Proposal},
-        shrink::mend::count_faults,
+        shrink::{RunFacts, mend::count_faults},
     },
     shown::ShowPath,
 };
@@ -124,14 +124,21 @@ impl RunExecutor<'_> {
         match &found.failure {
             Failure::Broken { .. } => {
                 let signature = found.failure.kind();
-                let mut shown = self.confirm(&mut worker, &mut bucket, &repro, (&signature, &best.digest));
+                let recorded = (signature.as_str(), best.digest.as_str());
+                let replay = self.confirming_replay(&repro, best, &signature);
+                let is_replayed = replay.is_some();
+                bucket.confirmed = is_replayed;
+                let (mut shown, first) = match replay {
+                    Some(it) => (Some(*it.summary), it.facts),
+                    None => (self.confirm(&mut worker, &mut bucket, &repro, recorded), None),
+                };
                 if bucket.confirmed
                     && bucket.counts()
                     && !self.shrink.is_zero()
                     // The shrinker cannot switch checks off.
                     && self.campaign.without.is_empty()
                     && (self.keeps_waiting)()
-                    && let Some((kept, summary)) = self.shrink(&mut worker, &mut bucket, &repro, &signature)
+                    && let Some((kept, summary)) = self.shrink(&mut worker, &mut bucket, (&repro, first), &signature, findings)
                 {
                     let mut kept = kept;
                     let origin = kept.origin.get_or_insert_default();
@@ -139,6 +146,14 @@ impl RunExecutor<'_> {
                     // The original run is saved, too.
                     let _ = findings.keep(kind, "found.json", &text(&repro));
                     (repro, shown) = (kept, Some(summary));
+                } else if let Some(summary) = shown.as_ref().filter(|_| repro.starts_commands())
+                    && let Some(whole) = self.reported_run(&repro, bucket.seed, &findings.bucket(kind))
+                {
+                    if whole.summary.digest == summary.digest {
+                        shown = Some(*whole.summary);
+                    } else if is_replayed {
+                        shown = self.confirm(&mut worker, &mut bucket, &repro, recorded);
+                    }
                 }
                 if let Some(summary) = &shown {
                     repro.origin.get_or_insert_default().failures.clone_from(&summary.programs.names);
@@ -146,7 +161,7 @@ impl RunExecutor<'_> {
                         crate::report::files::hashes(&repro, &summary.files_read);
                 }
                 if let Some(summary) = shown {
-                    self.report(&mut worker, &mut bucket, summary, &repro, findings);
+                    self.report(&mut worker, &mut bucket, summary, &repro);
                     repro.origin.get_or_insert_default().focus =
                         bucket.focus.as_ref().and_then(|it| it.for_origin());
                 }
@@ -199,24 +214,12 @@ impl RunExecutor<'_> {
         bucket: &mut Bucket,
         mut summary: Summary,
         scenario: &Scenario,
-        findings: &CampaignDir,
     ) {
         let Some(broken) = summary.main_violation(&scenario.expect) else { return };
         bucket.headline.clone_from(&broken.headline);
         // Without an answer in time, the report does not name the wrong decision.
         if scenario.starts_commands() {
-            let ask = WorkerRequest::Report(
-                Box::new(scenario.clone()),
-                summary.seed,
-                findings.bucket(&bucket.kind).into(),
-            );
-            if let WorkerReply::Response(WorkerResponse::Judged(whole, _)) =
-                worker.ask(&ask, self.limit(summary.seed) * 3, self.keeps_waiting)
-                && whole.digest == summary.digest
-            {
-                summary = *whole;
-                bucket.focus.clone_from(&summary.programs.focus);
-            }
+            bucket.focus.clone_from(&summary.programs.focus);
         } else if let Some(explained) = self.explain(worker, scenario, summary.seed)
             && explained.check == broken.check
         {
@@ -227,6 +230,15 @@ impl RunExecutor<'_> {
         bucket.report = failure::report_with(&summary, scenario, &next);
         if let Some(cut) = &bucket.shrunk {
             bucket.report = with_shrinking(&bucket.report, bucket.faults, cut);
+        }
+    }
+
+    /// Runs a scenario with programs in a fresh process, and writes their logs and stacks into a bucket.
+    fn reported_run(&self, scenario: &Scenario, seed: Seed, bucket: &Path) -> Option<ReportedRun> {
+        let ask = WorkerRequest::Report(Box::new(scenario.clone()), seed, bucket.into());
+        match self.worker().ask(&ask, self.limit(seed) * 3, self.keeps_waiting) {
+            WorkerReply::Response(WorkerResponse::Reported(run)) => Some(*run),
+            _ => None,
         }
     }
 
@@ -272,39 +284,48 @@ impl RunExecutor<'_> {
         &self,
         worker: &mut WorkerSlot,
         bucket: &mut Bucket,
-        repro: &Scenario,
+        (repro, first): (&Scenario, Option<Box<RunFacts>>),
         signature: &str,
+        findings: &CampaignDir,
     ) -> Option<(Scenario, Summary)> {
         let millis = u64::try_from(self.shrink.as_millis()).unwrap_or(u64::MAX);
-        // The first and the last run are not part of the time for shrinking.
-        let limit = self.shrink + self.limit(bucket.seed) * 2;
-        let ask = WorkerRequest::Shrink(Box::new(repro.clone()), millis);
+        // The first run, the last, and the one without faults are not part of the time for shrinking.
+        let limit = self.shrink + self.limit(bucket.seed) * 3;
+        let ask = WorkerRequest::Shrink(Box::new(repro.clone()), millis, first);
         let WorkerReply::Response(WorkerResponse::Shrunk(cut)) = worker.ask(&ask, limit, self.keeps_waiting)
         else {
             return None;
         };
         let seed = cut.scenario.seed.unwrap_or(bucket.seed);
-        let (summary, kind) =
-            self.judge(&mut self.worker(), &cut.scenario, seed, JudgeEngine::Direct).ok()?;
-        // A smaller run may fail the same check for another reason.
-        let mut has_cause = || match self.explain(worker, &cut.scenario, seed) {
-            Some(explained) => {
-                self.kind_of(&explained.check, &explained.cause, repro) == bucket.kind
-                    || bucket.kind == signature
-            }
-            None => bucket.kind == signature,
+        let (scenario, summary, kind) = if repro.starts_commands() {
+            let run = self.reported_run(&cut.scenario, seed, &findings.bucket(&bucket.kind))?;
+            (run.described, *run.summary, run.kind)
+        } else {
+            let (summary, kind) =
+                self.judge(&mut self.worker(), &cut.scenario, seed, JudgeEngine::Direct).ok()?;
+            (cut.scenario, summary, kind)
         };
-        if kind.as_deref() != Some(signature) || !has_cause() {
+        // A smaller run may fail the same check for another reason. The failure of a program names its cause.
+        let mut has_cause = || {
+            let named = summary
+                .main_violation(&scenario.expect)
+                .map(|it| it.check.clone())
+                .zip(summary.programs.failure.clone());
+            let cause =
+                named.or_else(|| self.explain(worker, &scenario, seed).map(|it| (it.check, it.cause)));
+            cause.is_some_and(|(check, cause)| self.kind_of(&check, &cause, repro) == bucket.kind)
+        };
+        if kind.as_deref() != Some(signature) || bucket.kind != signature && !has_cause() {
             return None;
         }
         bucket.shrunk = Some(ShrinkResult {
-            faults: count_faults(&cut.scenario),
+            faults: count_faults(&scenario),
             runs: cut.runs,
             took_ms: cut.took_ms,
             strength: cut.strength,
             cut_short: cut.cut_short,
         });
-        Some((cut.scenario, summary))
+        Some((scenario, summary))
     }
 }
 

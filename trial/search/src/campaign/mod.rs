@@ -8,6 +8,7 @@ pub mod standstill;
 pub mod desk;
 pub mod examine;
 mod lengths;
+mod replays;
 pub(crate) mod first_run;
 mod probation;
 pub mod runs;

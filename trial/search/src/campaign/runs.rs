@@ -215,6 +215,7 @@ pub fn search_canary(
         keeps_waiting,
         files: BTreeMap::new(),
         causes: KnownCauses::default(),
+        replays: Default::default(),
         lengths: Default::default(),
         began: std::time::SystemTime::now(),
     };

@@ -56,6 +56,7 @@ impl<'a> Stages<'a> {
             keeps_waiting: &goes_on,
             files: plan.files.clone(),
             causes: KnownCauses::default(),
+            replays: Default::default(),
             lengths: Default::default(),
             began: SystemTime::now(),
         };

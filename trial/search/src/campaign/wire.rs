@@ -14,7 +14,10 @@ use crate::{
         Scenario,
         values::{Seed, WorldKind},
     },
-    search::fuzz::{Coverage, Failure, Findings, FinishedRun, Landmarks, Moment, Proposal},
+    search::{
+        fuzz::{Coverage, Failure, Findings, FinishedRun, Landmarks, Moment, Proposal},
+        shrink::RunFacts,
+    },
 };
 
 /// A request to a worker process.
@@ -25,14 +28,17 @@ pub enum WorkerRequest {
     Try(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, Watched),
     /// The same as a branch of the trunk of its seed, if that is possible.
     Branch(BranchRequest),
+    /// The same without a fork, on the second engine, and with all that the examination of a failure needs.
+    Replay(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, Watched),
     /// Run a scenario on the given engine, and return its whole summary.
     Judge(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, JudgeEngine),
     /// Run a scenario with programs as `trial run` does, and write their logs into this bucket.
     Report(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, OsString),
     /// Find the wrong decision in a failing run.
     Explain(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed),
-    /// Shrink a failing scenario, within this many milliseconds.
-    Shrink(#[serde(deserialize_with = "scenario")] Box<Scenario>, u64),
+    /// Shrink a failing scenario, within this many milliseconds. Its run may be known. With programs, the result has
+    /// not had its plain run: that is `Report`.
+    Shrink(#[serde(deserialize_with = "scenario")] Box<Scenario>, u64, Option<Box<RunFacts>>),
 }
 
 /// A run that is to be a branch.
@@ -78,12 +84,41 @@ pub enum WorkerResponse {
     Tried(Box<RunOutcome>),
     /// The summary of a run, and the kind of its failure if it failed.
     Judged(#[serde(deserialize_with = "summary")] Box<Summary>, Option<String>),
+    /// The result of a run, and what else it has shown.
+    Replayed(Box<RunOutcome>, Box<Replay>),
+    /// The run of a report.
+    Reported(Box<ReportedRun>),
     /// Why the run fails. `None` if it passes.
     Explained(Option<Explanation>),
     /// The shrunk scenario.
     Shrunk(Box<ShrunkScenario>),
     /// Why the request cannot be carried out.
     Refused(String),
+}
+
+/// A plain run on the second engine.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Replay {
+    /// Its summary.
+    #[serde(deserialize_with = "summary")]
+    pub summary: Box<Summary>,
+    /// The kind of its failure.
+    pub kind: Option<String>,
+    /// What the shrinker needs of it, if it can stand for the shrinker's first run.
+    pub facts: Option<Box<RunFacts>>,
+}
+
+/// A run with programs, as `trial run` makes it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReportedRun {
+    /// Its summary, with stacks and causes.
+    #[serde(deserialize_with = "summary")]
+    pub summary: Box<Summary>,
+    /// The kind of its failure.
+    pub kind: Option<String>,
+    /// The scenario with the description and the origin that it has as the result of shrinking.
+    #[serde(deserialize_with = "scenario")]
+    pub described: Scenario,
 }
 
 /// Why a run fails.

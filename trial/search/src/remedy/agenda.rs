@@ -89,7 +89,7 @@ impl Agenda<'_> {
         useless.retain(|name| tried.iter().flat_map(|it| &it.remedies).all(|it| it.name != *name));
         Found {
             candidates: agenda.begun.len(),
-            is_cut_short: agenda.examiner.lab.is_stopped(),
+            is_cut_short: agenda.examiner.runner.is_stopped(),
             ..agenda.found
         }
     }
@@ -119,7 +119,7 @@ impl Agenda<'_> {
         self.waiting.sort_by_key(|it| (it.level, it.base.len()));
         let level = self.waiting.first()?.level;
         let room = WAVE.min(CANDIDATES - self.begun.len());
-        if level > self.last_level() || room == 0 || self.examiner.lab.is_stopped() {
+        if level > self.last_level() || room == 0 || self.examiner.runner.is_stopped() {
             return None;
         }
         let mut wave = Vec::new();

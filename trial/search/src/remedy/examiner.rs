@@ -5,7 +5,8 @@ use std::{
     time::Duration,
 };
 
-use trial_sim::{Scenario, judge::totals::timeline::Hindrance, nth_seed};
+use trial_library::runner::{Runner, Variant};
+use trial_sim::{Scenario, judge::totals::timeline::Hindrance};
 
 use super::{
     changes::{Changed, applied},
@@ -18,7 +19,10 @@ use super::{
 };
 use crate::{
     scenario::values::Seed,
-    search::{lab::Lab, shrink::idle},
+    search::{
+        OtherSeeds,
+        shrink::{RunFacts, idle},
+    },
 };
 
 /// The delays of shifted faults. They are no multiples of Kafka's usual intervals.
@@ -41,7 +45,8 @@ pub struct Candidate {
 
 /// Runs candidates, and remembers the outcomes. A run has the number of its seed.
 pub struct Examiner<'a> {
-    pub lab: Lab,
+    pub runner: Runner,
+    pub series: OtherSeeds,
     pub scenario: &'a Scenario,
     /// The name of the broken requirement.
     pub name: &'static str,
@@ -61,14 +66,14 @@ impl Examiner<'_> {
     }
 
     fn seed(&self, nth: usize) -> u64 {
-        self.plain.get(nth).map_or_else(|| nth_seed(self.plain[0].0, nth as u64), |it| it.0)
+        self.plain.get(nth).map_or_else(|| self.series.get(nth as u64), |it| it.0)
     }
 
     /// Makes those of the runs that were not made yet.
     pub fn run(&mut self, step: &'static str, runs: &[(&Candidate, usize)]) {
         let missing: Vec<_> = runs.iter().filter(|(it, nth)| self.outcome(it, *nth).is_none()).collect();
         let work: Vec<_> = missing.iter().map(|(it, nth)| (&it.changed.scenario, self.seed(*nth))).collect();
-        let outcomes = self.lab.run(step, &work, true, |_, run| Outcome::of(run));
+        let outcomes = Outcome::of_all(&mut self.runner, step, &work, true);
         for ((it, nth), outcome) in missing.into_iter().zip(outcomes) {
             self.outcomes.entry(it.id.clone()).or_default().extend(outcome.map(|it| (*nth, it)));
         }
@@ -158,14 +163,14 @@ impl Examiner<'_> {
         let all: Vec<_> =
             self.broken.iter().copied().chain(others).take(needed).map(|nth| (it, nth)).collect();
         let mut count = 1;
-        while self.is_promising(it) && !self.lab.is_stopped() {
+        while self.is_promising(it) && !self.runner.is_stopped() {
             count = all.len().min(count * 3);
             self.run("other seeds", &all[..count]);
             if count == all.len() {
                 break;
             }
         }
-        self.is_promising(it) && !self.lab.is_stopped()
+        self.is_promising(it) && !self.runner.is_stopped()
     }
 
     /// Tries a few seeds, and then worse faults. A cure that beats `best` gets all seeds.
@@ -182,20 +187,22 @@ impl Examiner<'_> {
     }
 
     /// The margin, and whether shifted faults show that the candidate holds by luck. `None` if the search was stopped.
-    fn margin(&self, it: &Candidate) -> Option<(Margin, bool)> {
-        let (seed, before) = &self.plain[self.broken[0]];
+    fn margin(&mut self, it: &Candidate) -> Option<(Margin, bool)> {
+        let plain = self.plain;
+        let (seed, before) = &plain[self.broken[0]];
         let mut scenario = it.changed.scenario.with_drawn_times(*seed);
         let hit = &self.outcome(it, self.broken[0])?.faults;
         let idle_faults: Vec<String> =
             scenario.faults.iter().map(|it| it.id.clone()).filter(|id| !hit.contains(id)).collect();
         // A fault that does not happen is no outage that the cure has withstood.
         if !idle_faults.is_empty() {
-            let keep = |_, run| idle::without(&scenario, &run);
-            scenario = self.lab.run("margin", &[(&scenario, *seed)], false, keep).pop()??;
+            self.runner.doing("margin");
+            let run = self.runner.run(|| Variant::whole(&scenario, *seed), |run| RunFacts::of(&run))?;
+            scenario = idle::without(&scenario, &run);
         }
-        let run = |all: &[Scenario]| -> Option<Vec<Outcome>> {
+        let run = |runner: &mut Runner, all: &[Scenario]| -> Option<Vec<Outcome>> {
             let work: Vec<(&Scenario, u64)> = all.iter().map(|it| (it, *seed)).collect();
-            self.lab.run("margin", &work, false, |_, run| Outcome::of(run)).into_iter().collect()
+            Outcome::of_all(runner, "margin", &work, false).into_iter().collect()
         };
         let outage = longest_outage(&scenario);
         let length = outage.unwrap_or(scenario.phases.chaos.0);
@@ -209,7 +216,7 @@ impl Examiner<'_> {
             idle_faults,
         };
         let shifted: Vec<Scenario> = SHIFTS.into_iter().map_while(|by| later(&scenario, by)).collect();
-        for (by, after) in SHIFTS.into_iter().zip(run(&shifted)?) {
+        for (by, after) in SHIFTS.into_iter().zip(run(&mut self.runner, &shifted)?) {
             if after.violates(self.name) {
                 // A latency may just miss its limit. A race for records that is merely lost less often is not cured.
                 let is_gradual = matches!(self.name, "produce_latency" | "lag")
@@ -219,8 +226,8 @@ impl Examiner<'_> {
             }
         }
         // How many of the scenarios hold before the first one fails.
-        let holding = |all: &[Scenario]| -> Option<usize> {
-            Some(run(all)?.iter().take_while(|it| !it.violates(self.name)).count())
+        let mut holding = |all: &[Scenario]| -> Option<usize> {
+            Some(run(&mut self.runner, all)?.iter().take_while(|it| !it.violates(self.name)).count())
         };
         (margin.holds, margin.fails) = match holding(&[longer(&scenario, 200), longer(&scenario, 400)])? {
             0 if holding(&[longer(&scenario, 150)])? == 0 => (100, Some(150)),

@@ -44,8 +44,7 @@ pub use self::{
     margin::Margin,
     outcome::Gauge,
     proposal::Proposal,
-    search::{Answer, Found, Limits, Question, Tried, search},
+    search::{Answer, Found, Question, Tried, search},
     settings::{REMEDIES, Remedy},
     show::{document, text},
 };
-pub use crate::search::lab::Progress;

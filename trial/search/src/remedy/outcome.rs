@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Deserializer, Serialize, de::Error};
+use trial_library::runner::{Runner, Variant};
 use trial_sim::{
-    Run,
+    Options, Run, Scenario,
     acted::ActedSetting,
     check::{NotJudged, Reason, RuleOutcome},
     judge::totals::{ClientTotals, GroupTotal, ProducerTotal, Waits, timeline::LongWait},
@@ -18,13 +20,16 @@ use crate::{
 };
 
 /// What a run showed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Outcome {
     /// The checks and requirements that were violated, with a sentence each.
+    #[serde(deserialize_with = "by_rule")]
     pub violated: Vec<(&'static str, String)>,
     /// What stands against a pass, with a sentence each.
+    #[serde(deserialize_with = "by_rule")]
     pub against: Vec<(&'static str, String)>,
     /// The requirements that are not judged.
+    #[serde(deserialize_with = "by_rule")]
     pub unjudged: Vec<(&'static str, NotJudged)>,
     /// What the clients got.
     pub clients: ClientTotals,
@@ -33,14 +38,39 @@ pub struct Outcome {
     /// The partitions that have lost records.
     pub losing: Vec<String>,
     /// How many events of each kind occurred.
-    pub events: BTreeMap<&'static str, u64>,
+    pub events: BTreeMap<String, u64>,
     /// The ids of the faults that happened.
     pub faults: Vec<String>,
     /// The settings that acted, if the run has recorded them.
     pub acted: Vec<ActedSetting>,
 }
 
+fn by_rule<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    from: D,
+) -> Result<Vec<(&'static str, T)>, D::Error> {
+    let known = |(name, value): (String, T)| match trial_sim::check::info(&name) {
+        Some(rule) => Ok((rule.name, value)),
+        None => Err(D::Error::custom(format!("unknown check `{name}`"))),
+    };
+    Vec::<(String, T)>::deserialize(from)?.into_iter().map(known).collect()
+}
+
 impl Outcome {
+    /// Runs each scenario with its seed. `in_detail` adds the longest waits and the settings that acted.
+    pub fn of_all(
+        runner: &mut Runner,
+        step: &'static str,
+        work: &[(&Scenario, u64)],
+        in_detail: bool,
+    ) -> Vec<Option<Outcome>> {
+        let variant = |nth: usize| {
+            let options = Options { timeline: in_detail, acted: in_detail, ..Options::default() };
+            Variant { scenario: work[nth].0, seed: work[nth].1, options }
+        };
+        runner.doing(step);
+        runner.run_all(work.len(), variant, |_, run| Outcome::of(run))
+    }
+
     pub fn of(run: Run) -> Outcome {
         let told = |all: Vec<trial_sim::check::Violation>| {
             all.into_iter().map(|violation| (violation.check, violation.headline)).collect()
@@ -62,7 +92,7 @@ impl Outcome {
             clients: run.clients,
             waits: run.timeline.waits,
             losing: losing.collect(),
-            events: run.events,
+            events: run.events.into_iter().map(|(kind, count)| (kind.into(), count)).collect(),
             faults: run.faults.into_iter().filter(|it| it.hit).map(|it| it.id).collect(),
             acted: run.acted,
         }

@@ -7,7 +7,8 @@ use std::{
     sync::Arc,
 };
 
-use trial_sim::{Scenario, acted::ActedSetting, judge::totals::timeline::LongWait, nth_seed};
+use trial_library::runner::Runner;
+use trial_sim::{Scenario, acted::ActedSetting, judge::totals::timeline::LongWait};
 
 use super::{
     agenda::Agenda,
@@ -23,7 +24,7 @@ use super::{
 use crate::{
     report::{commands::is_requirement, human::demand, waits},
     scenario::{Change, file::Requirement, requirement, values::Seed},
-    search::lab::{Lab, Tell},
+    search::{OtherSeeds, planned},
 };
 use trial_sim::judge::require::Required;
 
@@ -36,15 +37,6 @@ pub struct Question {
     pub seed: u64,
     /// How many other seeds are tried.
     pub others: u64,
-}
-
-/// How the search is limited.
-#[derive(Clone)]
-pub struct Limits {
-    /// How many runs go on at once.
-    pub jobs: usize,
-    /// Takes the progress, and returns whether to go on. It is called from several threads.
-    pub tell: Tell,
 }
 
 /// Settings that were tried together.
@@ -185,20 +177,21 @@ pub enum Answer {
 }
 
 /// Searches for the settings that would have prevented what a scenario shows.
-pub fn search(question: &Question, limits: &Limits) -> Answer {
-    let lab = Lab::new(Some(limits.jobs), limits.tell.clone()).with_acted_settings();
+pub fn search(question: &Question, runner: Runner) -> Answer {
+    let mut runner = runner.planning(planned);
     let Question { scenario, seed, others } = question;
-    let seeds: Vec<u64> = [*seed].into_iter().chain((1..=*others).map(|nth| nth_seed(*seed, nth))).collect();
+    let series = OtherSeeds::of(std::slice::from_ref(scenario), *seed);
+    let seeds: Vec<u64> = (0..=*others).map(|nth| series.get(nth)).collect();
     let is_guessed = scenario.require.is_empty();
     let scenario = &match is_guessed {
-        true => match guessed(&lab, scenario, &seeds) {
+        true => match guessed(&mut runner, scenario, &seeds) {
             Ok(requirement) => Scenario { require: vec![requirement], ..scenario.clone() },
             Err(answer) => return answer,
         },
         false => scenario.clone(),
     };
     let work: Vec<_> = seeds.iter().map(|seed| (scenario, *seed)).collect();
-    let plain = lab.run("as it is", &work, true, |_, run| Outcome::of(run));
+    let plain = Outcome::of_all(&mut runner, "as it is", &work, true);
     let plain: Vec<(u64, Outcome)> =
         seeds.into_iter().zip(plain).filter_map(|(seed, outcome)| Some((seed, outcome?))).collect();
     if plain.is_empty() {
@@ -252,20 +245,26 @@ pub fn search(question: &Question, limits: &Limits) -> Answer {
         pairs: 0,
         is_cut_short: false,
     };
-    let examiner =
-        Examiner { lab, scenario, name, gauge, plain: &plain, broken: first, outcomes: BTreeMap::new() };
+    let examiner = Examiner {
+        runner,
+        series,
+        scenario,
+        name,
+        gauge,
+        plain: &plain,
+        broken: first,
+        outcomes: BTreeMap::new(),
+    };
     Answer::Broken(Box::new(Agenda::search(examiner, &concern, found)))
 }
 
 /// What stands against a pass, as a requirement. The first run that shows anything decides.
-fn guessed(lab: &Lab, scenario: &Scenario, seeds: &[u64]) -> Result<Requirement, Answer> {
+fn guessed(runner: &mut Runner, scenario: &Scenario, seeds: &[u64]) -> Result<Requirement, Answer> {
     let mut runs = Vec::new();
     // Mostly the first run is enough.
     for seeds in [&seeds[..1], &seeds[1..]] {
         let work: Vec<_> = seeds.iter().map(|seed| (scenario, *seed)).collect();
-        runs.extend(
-            seeds.iter().copied().zip(lab.run("what breaks", &work, false, |_, run| Outcome::of(run))),
-        );
+        runs.extend(seeds.iter().copied().zip(Outcome::of_all(runner, "what breaks", &work, false)));
         let against = runs.iter().find_map(|(_, run)| {
             let run = run.as_ref()?;
             let mut all = run.violated.iter().filter(|it| is_requirement(it.0)).chain(&run.against);

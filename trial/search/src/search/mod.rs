@@ -6,8 +6,7 @@ pub mod explore;
 pub mod shrink;
 pub(crate) mod one_bug;
 pub mod hidden;
-pub mod lab;
 
 pub use trial_library::bucket;
 
-pub use self::seeded::{planned, simulate, written_out};
+pub use self::seeded::{OtherSeeds, planned, simulate, written_out};

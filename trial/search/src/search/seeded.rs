@@ -3,9 +3,14 @@
 //! The faults of `explore` depend on a run that learns what the programs do. The simulator and `trial_library` cannot draw
 //! them, so they get a scenario that is [`planned`].
 
-use std::borrow::Cow;
+use std::{borrow::Cow, time::Duration};
 
-use trial_sim::{Options, Run, Scenario, world::director::nemesis};
+use trial_sim::{
+    Options, Run, Scenario,
+    family::{self, SMALL_FAMILY},
+    nth_seed,
+    world::director::nemesis,
+};
 
 use super::explore::planner;
 
@@ -27,4 +32,33 @@ pub fn planned(scenario: &Scenario, seed: u64) -> Cow<'_, Scenario> {
 /// The scenario with the times and the faults that `seed` draws, and without `nemesis`.
 pub fn written_out(scenario: &Scenario, seed: u64) -> Scenario {
     nemesis::written_out(&planned(scenario, seed), seed)
+}
+
+/// A seed and the others with which scenarios are compared. With real processes, all but the first few come in families that
+/// share their start.
+#[derive(Clone, Copy, Debug)]
+pub struct OtherSeeds {
+    first: u64,
+    shared: Option<Duration>,
+}
+
+impl OtherSeeds {
+    /// The same seeds serve all of `scenarios`.
+    pub fn of(scenarios: &[Scenario], first: u64) -> OtherSeeds {
+        OtherSeeds { first, shared: scenarios.iter().map(|it| family::shared_start(it).ok()).min().flatten() }
+    }
+
+    /// Whether there are families. Each begins at a multiple of [`SMALL_FAMILY`].
+    pub fn share_starts(self) -> bool {
+        self.shared.is_some()
+    }
+
+    /// The seed with this number, from 0.
+    pub fn get(self, nth: u64) -> u64 {
+        match self.shared {
+            _ if nth == 0 => self.first,
+            Some(time) if nth >= SMALL_FAMILY => family::seed_in_small_families(self.first, nth, time),
+            _ => nth_seed(self.first, nth),
+        }
+    }
 }

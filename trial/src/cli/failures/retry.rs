@@ -1,18 +1,18 @@
 //! Runs the repro of an open failure with many seeds, in parallel.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::Arc;
 
 use clap::Args;
+use trial_library::runner::{Runner, Variant};
 use trial_model::printable::printable;
-use trial_sim::run::{Engine, Options};
+use trial_sim::{Options, Run};
 
 use super::occurs::{self, Rerun};
-use crate::search::simulate;
 use crate::{
     cli::{Common, Exit, Output, input, interrupt, progress, variables},
     report::words::counted,
     scenario::{Scenario, values::Seed},
-    search::bucket::Signature,
+    search::{bucket::Signature, planned},
 };
 
 #[derive(Args)]
@@ -40,19 +40,18 @@ impl RetryArgs {
         let repro = rerun.regression;
         variables::require(repro, output)?;
         interrupt::listen();
-        let fails = |index| {
-            let seed = occurs::seed_at(repro, index);
-            let options = Options {
-                engine: Engine::Direct,
-                museum: rerun.planted,
-                stop_at_first: true,
-                ..Options::default()
-            };
-            let noticed = Signature::of(&simulate(repro, seed.0, options)).map(|it| it.to_string());
-            noticed.is_some() && !rerun.shows_only_others(seed, noticed)
+        let seed_at = |index: usize| occurs::seed_at(repro, index as u64);
+        let variant = |index| {
+            let options = Options { museum: rerun.planted, stop_at_first: true, ..Options::default() };
+            Variant { scenario: repro, seed: seed_at(index).0, options }
         };
-        if fails(0) {
-            return Ok(Some(occurs::seed_at(repro, 0)));
+        let fails = |run: Run| {
+            let noticed = Signature::of(&run).map(|it| it.to_string());
+            noticed.is_some() && !rerun.shows_only_others(Seed(run.seed), noticed)
+        };
+        let mut runner = Runner::default().with_jobs(self.jobs.map(|it| it as usize)).planning(planned);
+        if runner.run(|| variant(0), fails) == Some(true) {
+            return Ok(Some(seed_at(0)));
         }
         let seeds = self.seeds(repro);
         if seeds > 1 && !common.quiet {
@@ -63,27 +62,17 @@ impl RetryArgs {
             ));
         }
         let bar = progress::bar(seeds - 1, progress::shown(common));
-        let (next, first) = (AtomicU64::new(1), AtomicU64::new(seeds));
-        let work = || {
-            let indices = std::iter::repeat_with(|| next.fetch_add(1, Relaxed));
-            for index in indices.take_while(|it| *it < first.load(Relaxed) && !interrupt::interrupted()) {
-                if fails(index) {
-                    first.fetch_min(index, Relaxed);
-                }
-                bar.inc(1);
-            }
-        };
-        let cores = std::thread::available_parallelism().map_or(1, |it| it.get() as u64);
-        std::thread::scope(|scope| {
-            for _ in 0..self.jobs.unwrap_or(cores) {
-                scope.spawn(work);
-            }
-        });
+        let shown = bar.clone();
+        let mut runner = runner.telling(Arc::new(move |progress| {
+            shown.set_position(progress.done as u64);
+            !interrupt::interrupted()
+        }));
+        let others = usize::try_from(seeds - 1).unwrap_or(usize::MAX);
+        let first = runner.find(others, |nth| variant(nth + 1), |_, run| fails(run));
         bar.finish_and_clear();
         if interrupt::interrupted() {
             return Err(Exit::Interrupted);
         }
-        let first = first.into_inner();
-        Ok((first < seeds).then(|| occurs::seed_at(repro, first)))
+        Ok(first.map(|nth| seed_at(nth + 1)))
     }
 }

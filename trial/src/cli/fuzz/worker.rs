@@ -12,7 +12,7 @@ use clap::Args;
 use trial_library::{conversation::TroublesReader, saved::logs::LogWriter, single_run};
 use trial_model::museum::Museum;
 use trial_sim::{
-    run::{Engine, Options, Scheduling},
+    run::{Engine, Options, Run, Scheduling},
     simulate::branches::{Branches, RunStart, on_one_cpu},
     trunk_seed,
 };
@@ -20,7 +20,8 @@ use trial_sim::{
 use super::{
     standstill::Watchdog,
     wire::{
-        BranchRequest, Explanation, JudgeEngine, RunOutcome, ShrunkScenario, WorkerRequest, WorkerResponse,
+        BranchRequest, Explanation, JudgeEngine, Replay, ReportedRun, RunOutcome, ShrunkScenario,
+        WorkerRequest, WorkerResponse,
     },
 };
 use crate::search::planned;
@@ -38,7 +39,7 @@ use crate::{
     search::{
         bucket::Signature,
         fuzz::{Areas, Campaign, Corpus, Limits, Proposal, Shard, StrategyKind},
-        shrink::{self, ShrinkOptions},
+        shrink::{self, RunFacts, ShrinkOptions},
     },
 };
 
@@ -125,10 +126,14 @@ fn respond(campaign: &Campaign, branches: &mut Branches, ask: WorkerRequest) -> 
             WorkerResponse::Tried(Box::new(RunOutcome::of(&tried, &findings)))
         }
         WorkerRequest::Branch(ask) => WorkerResponse::Tried(Box::new(branch(campaign, branches, &ask))),
+        WorkerRequest::Replay(scenario, seed, watched) => replay(
+            campaign,
+            &Proposal { index: 0, nth: 0, by: "", seed: seed.0, scenario: scenario.into(), watched },
+        ),
         WorkerRequest::Judge(scenario, seed, engine) => judge(campaign, &scenario, seed, engine),
         WorkerRequest::Report(scenario, seed, bucket) => report(campaign, &scenario, seed, bucket.as_ref()),
         WorkerRequest::Explain(scenario, seed) => explain(campaign, *scenario, seed),
-        WorkerRequest::Shrink(scenario, time) => shrink_scenario(&scenario, time),
+        WorkerRequest::Shrink(scenario, time, first) => shrink_scenario(&scenario, time, first.map(|it| *it)),
     }
 }
 
@@ -178,28 +183,55 @@ fn explain(campaign: &Campaign, mut scenario: Scenario, seed: Seed) -> WorkerRes
     }))
 }
 
-fn judge(campaign: &Campaign, scenario: &Scenario, seed: Seed, requested: JudgeEngine) -> WorkerResponse {
-    let engine = match requested {
-        JudgeEngine::Direct => Engine::Direct,
-        // Another order of tasks than in a normal run with this seed.
-        JudgeEngine::Tasks => Engine::Tasks(Scheduling { seed: !seed.0, noise: 1 }),
-    };
-    let began = RealTime::now();
-    let (run, _) = campaign.carry_out(scenario, seed.0, engine);
+/// The second engine, with another order of tasks than in a normal run with this seed.
+fn as_tasks(seed: u64) -> Engine {
+    Engine::Tasks(Scheduling { seed: !seed, noise: 1 })
+}
+
+/// The summary of a run that began at `began`, and the kind of its failure.
+fn judged(
+    campaign: &Campaign,
+    scenario: &Scenario,
+    run: &Run,
+    engine: JudgeEngine,
+    began: RealTime,
+) -> (Box<Summary>, Option<String>) {
     let around = Circumstances {
-        engine: requested.name().into(),
+        engine: engine.name().into(),
         took: began.elapsed(),
         until: None,
         stop_at_first: false,
         without: campaign.without.iter().map(|check| CheckName(check)).collect(),
         cut_short: None,
     };
-    let kind = Signature::of(&run).map(|kind| kind.to_string());
-    WorkerResponse::Judged(Box::new(Summary::of(scenario, &run, &around)), kind)
+    (Box::new(Summary::of(scenario, run, &around)), Signature::of(run).map(|kind| kind.to_string()))
+}
+
+fn judge(campaign: &Campaign, scenario: &Scenario, seed: Seed, requested: JudgeEngine) -> WorkerResponse {
+    let engine = match requested {
+        JudgeEngine::Direct => Engine::Direct,
+        JudgeEngine::Tasks => as_tasks(seed.0),
+    };
+    let began = RealTime::now();
+    let (run, _) = campaign.carry_out(scenario, seed.0, engine);
+    let (summary, kind) = judged(campaign, scenario, &run, requested, began);
+    WorkerResponse::Judged(summary, kind)
+}
+
+fn replay(campaign: &Campaign, proposal: &Proposal) -> WorkerResponse {
+    let (began, (options, finish)) = (RealTime::now(), campaign.prepare_run(proposal));
+    let options = Options { engine: as_tasks(proposal.seed), timeline: true, acted: true, ..options };
+    let run = crate::search::simulate(&proposal.scenario, proposal.seed, options);
+    let (summary, kind) = judged(campaign, &proposal.scenario, &run, JudgeEngine::Tasks, began);
+    let replay = Replay { summary, kind, facts: RunFacts::of_whole(&run).map(Box::new) };
+    let (tried, findings) = finish(run);
+    WorkerResponse::Replayed(Box::new(RunOutcome::of(&tried, &findings)), Box::new(replay))
 }
 
 fn report(campaign: &Campaign, scenario: &Scenario, seed: Seed, bucket: &Path) -> WorkerResponse {
     let scenario = &*planned(scenario, seed.0);
+    // The run of a shrunk scenario that was refused may have left its stacks.
+    let _ = std::fs::remove_file(bucket.join(trial_library::report::hangs::STACKS));
     let logs = Box::new(LogWriter::new(bucket));
     let mut options =
         Options { readers: vec![logs], without: campaign.without.clone(), ..single_run::options(scenario) };
@@ -211,13 +243,25 @@ fn report(campaign: &Campaign, scenario: &Scenario, seed: Seed, bucket: &Path) -
     stacks.add_to(&mut summary, scenario, Some(bucket));
     troubles.add_to(&mut summary, scenario, &run.names);
     summary.explain(scenario);
-    WorkerResponse::Judged(Box::new(summary), None)
+    let (mut described, kind) = (scenario.clone(), Signature::of(&run).map(|kind| kind.to_string()));
+    shrink::describe(&mut described, seed, &run);
+    WorkerResponse::Reported(Box::new(ReportedRun { summary: Box::new(summary), kind, described }))
 }
 
-fn shrink_scenario(scenario: &Scenario, time: u64) -> WorkerResponse {
+fn shrink_scenario(scenario: &Scenario, time: u64, first: Option<RunFacts>) -> WorkerResponse {
     let limits = shrink::Limits { runs: None, time: Some(std::time::Duration::from_millis(time)), jobs: 1 };
-    let wishes = ShrinkOptions { same_bucket: true, ..ShrinkOptions::default() };
-    match shrink::shrink(scenario, limits, &wishes, &mut |_| true) {
+    let has_programs = scenario.starts_commands();
+    let wishes = ShrinkOptions {
+        same_bucket: true,
+        may_fork: true,
+        ends_if_slow: has_programs,
+        ..ShrinkOptions::default()
+    };
+    let shrunk = match has_programs {
+        true => shrink::reduce(scenario, first, limits, &wishes, &mut |_| true),
+        false => shrink::shrink(scenario, limits, &wishes, &mut |_| true),
+    };
+    match shrunk {
         Ok(it) => WorkerResponse::Shrunk(Box::new(ShrunkScenario {
             runs: it.runs,
             took_ms: u64::try_from(it.took.as_millis()).unwrap_or(u64::MAX),

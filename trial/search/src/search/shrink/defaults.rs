@@ -2,39 +2,39 @@
 
 use trial_sim::{Scenario, scenario::quotas::Limit};
 
-use super::{ddmin::ddmin, lab::Lab};
+use super::{ddmin::ddmin, shrinker::Shrinker};
 use crate::scenario::{
     file::{Config, Disk, Network, Quota, SecondCluster},
     values::Setting,
 };
 
 /// Resets racks, quotas, costs, configuration keys, network, disks and clocks to their defaults.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     if now.topology.racks.is_some() {
         let mut candidate = now.clone();
         candidate.topology.racks = None;
-        lab.adopt(now, candidate);
+        shrinker.adopt(now, candidate);
     }
-    quotas(lab, now);
+    quotas(shrinker, now);
     if now.topology.request_costs.is_some() {
         let mut candidate = now.clone();
         candidate.topology.request_costs = None;
-        lab.adopt(now, candidate);
+        shrinker.adopt(now, candidate);
     }
-    pods(lab, now);
-    config(lab, now);
-    network(lab, now);
-    disk(lab, now);
+    pods(shrinker, now);
+    config(shrinker, now);
+    network(shrinker, now);
+    disk(shrinker, now);
     let (base, clocks) = (now.clone(), now.topology.clocks.clone());
     ddmin(&clocks, |part| {
         let mut candidate = base.clone();
         candidate.topology.clocks = part.to_vec();
-        lab.adopt(now, candidate)
+        shrinker.adopt(now, candidate)
     });
 }
 
 /// Removes the stated data and the pods, or else single probes.
-fn pods(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn pods(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let removals: [fn(&mut Scenario) -> Option<()>; 6] = [
         |it| it.topology.log_recovery.take().map(|_| ()),
         |it| it.topology.pods.take().map(|_| ()),
@@ -46,18 +46,18 @@ fn pods(lab: &mut Lab<'_>, now: &mut Scenario) {
     for remove in removals {
         let mut candidate = now.clone();
         if remove(&mut candidate).is_some() {
-            lab.adopt(now, candidate);
+            shrinker.adopt(now, candidate);
         }
     }
 }
 
 /// Removes as many quotas as possible, then single limits, then the users of the clients.
-fn quotas(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn quotas(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let (base, quotas) = (now.clone(), now.topology.quotas.clone());
     ddmin(&quotas, |part| {
         let mut candidate = base.clone();
         candidate.topology.quotas = part.to_vec();
-        lab.adopt(now, candidate)
+        shrinker.adopt(now, candidate)
     });
     let limits: [fn(&mut Quota) -> &mut Limit; 4] = [
         |it| &mut it.controller_mutation_rate,
@@ -69,18 +69,18 @@ fn quotas(lab: &mut Lab<'_>, now: &mut Scenario) {
         let mut candidate = now.clone();
         let Some(quota) = candidate.topology.quotas.get_mut(nth) else { break };
         if limit(quota).take().is_some() && quota.values().next().is_some() {
-            lab.adopt(now, candidate);
+            shrinker.adopt(now, candidate);
         }
     }
     if now.workload.iter().any(|actor| actor.user().is_some()) {
         let mut candidate = now.clone();
         candidate.workload.iter_mut().filter_map(|actor| actor.parts().user).for_each(|user| *user = None);
-        lab.adopt(now, candidate);
+        shrinker.adopt(now, candidate);
     }
 }
 
 /// Removes as many configuration keys as possible from the nodes, topics and clients.
-fn config(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn config(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let mut keys: Vec<(usize, String)> = Vec::new();
     let mut all = now.clone();
     for (place, config) in configs(&mut all).into_iter().enumerate() {
@@ -93,7 +93,7 @@ fn config(lab: &mut Lab<'_>, now: &mut Scenario) {
             config.retain(|key: &String, _: &mut Setting| part.contains(&(place, key.clone())));
         }
         candidate.topology.node_config.retain(|_, config| !config.is_empty());
-        lab.adopt(now, candidate)
+        shrinker.adopt(now, candidate)
     });
 }
 
@@ -110,7 +110,7 @@ fn configs(scenario: &mut Scenario) -> Vec<&mut Config> {
     all
 }
 
-fn network(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn network(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let plainer: [fn(&mut Network); 8] = [
         |it| *it = Network::default(),
         |it| (it.within_racks, it.between_racks) = (None, None),
@@ -128,23 +128,23 @@ fn network(lab: &mut Lab<'_>, now: &mut Scenario) {
     for change in plainer {
         let mut candidate = now.clone();
         change(&mut candidate.topology.network);
-        lab.adopt(now, candidate);
+        shrinker.adopt(now, candidate);
     }
     let (base, links) = (now.clone(), now.topology.network.links.clone());
     ddmin(&links, |part| {
         let mut candidate = base.clone();
         candidate.topology.network.links = part.to_vec();
-        lab.adopt(now, candidate)
+        shrinker.adopt(now, candidate)
     });
     let (base, machines) = (now.clone(), now.topology.network.machines.clone());
     ddmin(&machines, |part| {
         let mut candidate = base.clone();
         candidate.topology.network.machines = part.to_vec();
-        lab.adopt(now, candidate)
+        shrinker.adopt(now, candidate)
     });
 }
 
-fn disk(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn disk(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let plainer: [fn(&mut Disk); 5] = [
         |it| *it = Disk::default(),
         |it| it.flush = Disk::default().flush,
@@ -155,6 +155,6 @@ fn disk(lab: &mut Lab<'_>, now: &mut Scenario) {
     for change in plainer {
         let mut candidate = now.clone();
         change(&mut candidate.topology.disk);
-        lab.adopt(now, candidate);
+        shrinker.adopt(now, candidate);
     }
 }

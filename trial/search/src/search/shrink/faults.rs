@@ -2,7 +2,7 @@
 
 use trial_sim::{Scenario, nth_seed};
 
-use super::{ddmin::ddmin, lab::Lab, mend};
+use super::{ddmin::ddmin, mend, shrinker::Shrinker};
 use crate::scenario::{file::Fault, values::Seed};
 
 /// With more faults than this, a scenario is hard to read, and more seeds are tried to remove some.
@@ -12,14 +12,14 @@ pub const MANY: usize = 4;
 const RESEEDED: u64 = 400;
 
 /// Removes every fault that the failure does not need under the scenario's seed.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let base = now.clone();
-    ddmin(&base.faults, |part| lab.adopt(now, with(&base, part)));
+    ddmin(&base.faults, |part| shrinker.adopt(now, with(&base, part)));
 }
 
 /// Removes faults with the help of other seeds. Under one seed a rare timing may need seven faults, under
 /// another only two.
-pub fn with_other_seeds(lab: &mut Lab<'_>, now: &mut Scenario) {
+pub fn with_other_seeds(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let base = now.clone();
     let own = base.seed.unwrap_or(Seed(1)).0;
     let tried: u64 = if base.faults.len() > MANY { 24 } else { 8 };
@@ -28,13 +28,13 @@ pub fn with_other_seeds(lab: &mut Lab<'_>, now: &mut Scenario) {
     }
     // These seeds are different from those that measure the strength.
     let seeds: Vec<Seed> = (1..=tried).map(|nth| Seed(nth_seed(own, 1_000 + nth))).collect();
-    let enough = lab.runs() + RESEEDED;
+    let enough = shrinker.runs() + RESEEDED;
     ddmin(&base.faults, |part| {
         // An empty list was already tried under the scenario's own seed.
         let fewer = with(&base, part);
         !part.is_empty()
-            && lab.runs() < enough
-            && seeds.iter().any(|seed| lab.adopt(now, Scenario { seed: Some(*seed), ..fewer.clone() }))
+            && shrinker.runs() < enough
+            && seeds.iter().any(|seed| shrinker.adopt(now, Scenario { seed: Some(*seed), ..fewer.clone() }))
     });
 }
 

@@ -2,35 +2,35 @@
 
 use trial_sim::Scenario;
 
-use super::{ddmin::ddmin, lab::Lab, mend};
+use super::{ddmin::ddmin, mend, shrinker::Shrinker};
 use crate::scenario::{
     file::{Actor, Guarantee, Processor, Producer, TRANSACTIONAL_ID},
     values::{Chance, Rate, Selector, Size},
 };
 
 /// Removes clients, topics and partitions.
-pub fn fewer(lab: &mut Lab<'_>, now: &mut Scenario) {
-    clients(lab, now);
-    counts(lab, now);
-    topics(lab, now);
-    partitions(lab, now);
+pub fn fewer(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
+    clients(shrinker, now);
+    counts(shrinker, now);
+    topics(shrinker, now);
+    partitions(shrinker, now);
 }
 
 /// Removes steps of clients, and makes producers send fewer and simpler records.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
-    steps(lab, now);
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
+    steps(shrinker, now);
     for at in 0..now.workload.len() {
-        producer(lab, now, at);
-        processor(lab, now, at);
+        producer(shrinker, now, at);
+        processor(shrinker, now, at);
     }
 }
 
-fn clients(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn clients(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let (base, all) = (now.clone(), now.workload.clone());
     ddmin(&all, |part| {
         let mut candidate = Scenario { workload: part.to_vec(), ..base.clone() };
         forget_clients(&base, &mut candidate);
-        lab.adopt(now, candidate)
+        shrinker.adopt(now, candidate)
     });
 }
 
@@ -59,7 +59,7 @@ fn forget_clients(before: &Scenario, candidate: &mut Scenario) {
     });
 }
 
-fn counts(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn counts(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     for at in 0..now.workload.len() {
         let many = now.workload[at].count();
         for fewer in [1, 2, many / 2, many - 1] {
@@ -70,23 +70,23 @@ fn counts(lab: &mut Lab<'_>, now: &mut Scenario) {
             let Some(count) = candidate.workload[at].parts().count else { continue };
             *count = fewer;
             forget_clients(now, &mut candidate);
-            if lab.adopt(now, candidate) {
+            if shrinker.adopt(now, candidate) {
                 break;
             }
         }
     }
 }
 
-fn topics(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn topics(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let names: Vec<String> = now.topology.topics.iter().map(|topic| topic.name.clone()).collect();
     for name in names.iter().rev().filter(|_| names.len() > 1) {
         let mut candidate = now.clone();
         mend::drop_topic(&mut candidate, name);
-        lab.adopt(now, candidate);
+        shrinker.adopt(now, candidate);
     }
 }
 
-fn partitions(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn partitions(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     for at in 0..now.topology.topics.len() {
         let topic = &now.topology.topics[at];
         let many = topic.partition_count();
@@ -102,7 +102,7 @@ fn partitions(lab: &mut Lab<'_>, now: &mut Scenario) {
             }
             let name = topic.name.clone();
             mend::drop_partitions(&mut candidate, |it| it.topic != name || it.partition < fewer);
-            if lab.adopt(now, candidate) {
+            if shrinker.adopt(now, candidate) {
                 break;
             }
         }
@@ -110,7 +110,7 @@ fn partitions(lab: &mut Lab<'_>, now: &mut Scenario) {
 }
 
 /// Removes steps of consumers and admin clients.
-fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
+fn steps(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     for at in 0..now.workload.len() {
         let base = now.clone();
         match &base.workload[at] {
@@ -120,7 +120,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
                     if let Actor::Consumer(it) = &mut candidate.workload[at] {
                         it.steps = part.to_vec();
                     }
-                    lab.adopt(now, candidate)
+                    shrinker.adopt(now, candidate)
                 });
             }
             Actor::Admin(it) => {
@@ -129,7 +129,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
                     if let Actor::Admin(it) = &mut candidate.workload[at] {
                         it.steps = part.to_vec();
                     }
-                    lab.adopt(now, candidate)
+                    shrinker.adopt(now, candidate)
                 });
                 let base = now.clone();
                 ddmin(&it.ops, |part| {
@@ -138,7 +138,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
                         it.ops = part.to_vec();
                         it.every = it.every.filter(|_| !part.is_empty());
                     }
-                    lab.adopt(now, candidate)
+                    shrinker.adopt(now, candidate)
                 });
             }
             _ => {}
@@ -146,7 +146,7 @@ fn steps(lab: &mut Lab<'_>, now: &mut Scenario) {
     }
 }
 
-fn producer(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
+fn producer(shrinker: &mut Shrinker<'_>, now: &mut Scenario, at: usize) {
     let plainer: [fn(&mut Producer); 8] = [
         |it| {
             it.transactions = None;
@@ -161,12 +161,12 @@ fn producer(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
         |it| (it.idempotent, it.max_in_flight) = (None, None),
     ];
     for change in plainer {
-        change_producer(lab, now, at, change);
+        change_producer(shrinker, now, at, change);
     }
     for records in [1, 5, 20, 100] {
         let fewer = |it: &Producer| it.records.is_none_or(|own| own > records);
         if matches!(&now.workload[at], Actor::Producer(it) if fewer(it))
-            && change_producer(lab, now, at, |it| it.records = Some(records))
+            && change_producer(shrinker, now, at, |it| it.records = Some(records))
         {
             break;
         }
@@ -175,14 +175,14 @@ fn producer(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
         let Ok(rate) = rate.parse::<Rate>() else { continue };
         let less = |it: &Producer| it.rate.interval() < rate.interval();
         if matches!(&now.workload[at], Actor::Producer(it) if less(it))
-            && change_producer(lab, now, at, |it| it.rate = rate)
+            && change_producer(shrinker, now, at, |it| it.rate = rate)
         {
             break;
         }
     }
 }
 
-fn processor(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
+fn processor(shrinker: &mut Shrinker<'_>, now: &mut Scenario, at: usize) {
     let plainer: [fn(&mut Processor); 4] = [
         |it| it.store = None,
         |it| it.guarantee = Guarantee::AtLeastOnce,
@@ -193,18 +193,23 @@ fn processor(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
         let mut candidate = now.clone();
         if let Actor::Processor(it) = &mut candidate.workload[at] {
             change(it);
-            lab.adopt(now, candidate);
+            shrinker.adopt(now, candidate);
         }
     }
 }
 
-fn change_producer(lab: &mut Lab<'_>, now: &mut Scenario, at: usize, change: impl Fn(&mut Producer)) -> bool {
+fn change_producer(
+    shrinker: &mut Shrinker<'_>,
+    now: &mut Scenario,
+    at: usize,
+    change: impl Fn(&mut Producer),
+) -> bool {
     let mut candidate = now.clone();
     match &mut candidate.workload[at] {
         Actor::Producer(it) => change(it),
         _ => return false,
     }
-    lab.adopt(now, candidate)
+    shrinker.adopt(now, candidate)
 }
 
 #[cfg(test)]

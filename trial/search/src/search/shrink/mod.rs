@@ -4,7 +4,8 @@
 
 // What the passes use.
 mod about;
-mod lab;
+mod shrinker;
+mod facts;
 mod ddmin;
 mod kept;
 pub mod mend;
@@ -13,6 +14,7 @@ mod system;
 mod written;
 
 // The passes, in the order in which they run.
+mod suspects;
 mod stalls;
 pub(crate) mod idle;
 mod second_cluster;
@@ -29,14 +31,11 @@ mod round;
 
 use std::time::{Duration, Instant as RealTime};
 
-use trial_sim::{
-    Engine, Options, Run, Scenario,
-    check::{CATALOGUE, CheckInfo, Kind},
-    run::FaultRecord,
-    simulate::branches::Branches,
-};
+use trial_library::runner::Runner;
+use trial_sim::{Engine, Options, Run, Scenario, run::FaultRecord};
 
-pub use lab::SEEDS;
+pub use facts::RunFacts;
+pub use shrinker::SEEDS;
 pub use system::Rest;
 pub use written::written;
 
@@ -45,9 +44,10 @@ use crate::{
     report::{Build, origin},
     scenario::values::Seed,
 };
+use facts::FirstViolation;
 use kept::KeptParts;
-use lab::{Lab, WantedFailure};
 use second_cluster::on_both;
+use shrinker::{Shrinker, WantedFailure};
 use system::System;
 use trial_sim::judge::expectation::Expectation;
 
@@ -61,14 +61,16 @@ const SEARCHED: u32 = 85;
 const ROUNDS: usize = 4;
 /// With more faults than this, the search for events that could trigger them would take too many runs.
 const FEW: usize = 6;
+/// The passes after those of the faults gain little from fewer runs than this. Measuring the strength alone takes `SEEDS`.
+const WORTH: u32 = 60;
 
 /// The limits of a shrinking.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// How many runs it may take. The same limit gives the same result on every machine. A first and a last run always
-    /// happen.
+    /// happen, and so does the run of the result without its faults.
     pub runs: Option<u64>,
-    /// How long it may take, apart from these two runs.
+    /// How long it may take, apart from these runs.
     pub time: Option<Duration>,
     /// How many runs go on at once where several are needed. This does not change the result.
     pub jobs: usize,
@@ -100,6 +102,10 @@ pub struct ShrinkOptions {
     pub keep: Vec<Vec<String>>,
     /// What becomes of the cluster and of the clients' settings. `None`: what the failure asks for.
     pub rest: Option<Rest>,
+    /// Whether candidates may be branches. No other thread of the process may work then.
+    pub may_fork: bool,
+    /// Whether it ends once the needless faults are gone, if the time that is left allows only few runs.
+    pub ends_if_slow: bool,
 }
 
 /// The result of a shrinking.
@@ -129,6 +135,8 @@ pub struct Shrunk {
     pub cut_short: bool,
     /// The faults of the shrunk scenario's run, in words.
     pub faults: Vec<FaultRecord>,
+    /// The identity of the failure, if branches may have chosen the result.
+    of_branches: Option<String>,
 }
 
 /// Why a scenario cannot be shrunk.
@@ -154,12 +162,26 @@ pub fn shrink(
     wishes: &ShrinkOptions,
     tell: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Shrunk, Refusal> {
-    shrink_with(Branches::default(), scenario, limits, wishes, tell)
+    let began = RealTime::now();
+    let mut shrunk = reduce(scenario, None, limits, wishes, tell)?;
+    let last = simulate(&shrunk.scenario, shrunk.scenario.seed.unwrap_or(Seed(1)).0, options(false));
+    if shrunk
+        .of_branches
+        .as_ref()
+        .is_some_and(|wanted| last.violations.iter().all(|it| it.identity() != *wanted))
+    {
+        let limits = Limits { time: limits.time.map(|it| it.saturating_sub(began.elapsed())), ..limits };
+        return shrink(scenario, limits, &ShrinkOptions { may_fork: false, ..wishes.clone() }, tell);
+    }
+    describe(&mut shrunk.scenario, scenario.seed.unwrap_or(Seed(1)), &last);
+    Ok(Shrunk { took: began.elapsed(), faults: last.faults, ..shrunk })
 }
 
-fn shrink_with(
-    mut branches: Branches,
+/// [`shrink`] without its last run, and without its first if that is known. The caller must see the result fail in a plain
+/// run, and [`describe`] it.
+pub fn reduce(
     scenario: &Scenario,
+    first: Option<RunFacts>,
     limits: Limits,
     wishes: &ShrinkOptions,
     tell: &mut dyn FnMut(Progress) -> bool,
@@ -171,57 +193,66 @@ fn shrink_with(
     before.schema = None;
     let written = serde_json::to_value(&before).unwrap_or_default();
     let kept = KeptParts::new(&written, &wishes.keep).map_err(Refusal::Keep)?;
-    let first = simulate(&before, seed.0, options(true));
-    let signature = Signature::of(&first).ok_or(Refusal::Passes)?;
+    let first = first.unwrap_or_else(|| RunFacts::of(&simulate(&before, seed.0, options(true))));
+    let FirstViolation { signature, identity, is_of_safety, noticed, .. } =
+        first.violation.clone().ok_or(Refusal::Passes)?;
     let rest = wishes.rest.unwrap_or_else(|| Rest::by_default(&before, signature.check()));
-    let wanted = WantedFailure {
-        identity: first.violations[0].identity(),
-        signature,
-        same_bucket: wishes.same_bucket,
-        in_chaos: in_chaos(&before, &first),
-    };
+    // Candidates then need not run beyond the chaos phase, if its end is known in advance.
+    let in_chaos = is_of_safety && !before.waits_for_stack() && noticed < before.phases.chaos.nanos();
+    let wanted =
+        WantedFailure { identity: identity.clone(), signature, same_bucket: wishes.same_bucket, in_chaos };
     let system = (rest == Rest::Keep).then(|| System::of(&before));
-    branches.branch_before_fault(&before, seed.0, first.faults.first().map(|it| it.at));
-    let mut lab = Lab::new(&before, wanted, (kept, system), limits, began, branches, tell);
+    let runner = Runner::default().with_jobs(Some(limits.jobs));
+    let runner = if wishes.may_fork { runner.forking().unconfirmed() } else { runner };
+    let early = suspects::early_time(&first);
+    let shrinker =
+        &mut Shrinker::new((&before, first), wanted, (kept, system), (limits, began), runner, tell);
     let mut now = before.clone();
-    stalls::pass(&mut lab, &mut now, Some(&first));
-    lab.doing("faults");
-    let without_idle = idle::without(&now, &first);
-    lab.adopt(&mut now, without_idle);
-    lab.doing("strength");
-    lab.go_on_until(MEASURED);
-    let (strength_before, tried_before) = lab.strength(&before);
-    lab.go_on_until(SEARCHED);
-    rounds(&mut lab, &mut now, strength_before);
-    idle::pass(&mut lab, &mut now);
-    let cut_short = lab.stopped();
-    lab.doing("strength");
-    lab.go_on_until(100);
-    let (strength_after, tried_after) = lab.strength(&now);
-    let last = simulate(&now, now.seed.unwrap_or(seed).0, options(false));
-    if lab.was_misled(&last) {
-        drop(lab);
-        let limits = Limits { time: limits.time.map(|it| it.saturating_sub(began.elapsed())), ..limits };
-        return shrink_with(Branches::without_forks(), scenario, limits, wishes, tell);
+    shrinker.with_twins_at_end(
+        &mut now,
+        if wishes.ends_if_slow { 100 } else { SEARCHED },
+        |shrinker, now| {
+            shrinker.doing("faults");
+            suspects::pass(shrinker, now, early);
+            stalls::pass(shrinker, now, true);
+            shrinker.doing("faults");
+            faults::pass(shrinker, now);
+            suspects::move_forward(shrinker, now, early);
+        },
+    );
+    let mut cut_short = shrinker.stopped();
+    let (took, runs) = (shrinker.elapsed(), u32::try_from(shrinker.runs() - 1).unwrap_or(u32::MAX).max(1));
+    let is_slow = limits.time.is_some_and(|time| took + took / runs * WORTH > time);
+    let (mut of_original, mut of_result) = ((0, 0), (0, 0));
+    if !(wishes.ends_if_slow && is_slow) {
+        shrinker.doing("strength");
+        shrinker.go_on_until(MEASURED);
+        of_original = shrinker.strength(&before);
+        shrinker.go_on_until(SEARCHED);
+        rounds(shrinker, &mut now, of_original.0);
+        idle::pass(shrinker, &mut now);
+        cut_short |= shrinker.stopped();
+        shrinker.doing("strength");
+        shrinker.go_on_until(100);
+        of_result = shrinker.strength(&now);
     }
-    now.about = about::shown(&last, now.has_stub_faults()).or(now.about);
-    tell_origin(&mut now, seed, &last);
-    if let Some(origin) = now.origin.as_mut().filter(|_| tried_after > 0) {
-        origin.strength = Some([strength_after as u64, tried_after as u64]);
+    if of_result.1 > 0 {
+        now.origin.get_or_insert_default().strength = Some([of_result.0 as u64, of_result.1 as u64]);
     }
     Ok(Shrunk {
         scenario: now,
         before,
         signature,
         rest,
-        runs: lab.runs() + 1,
-        took: lab.elapsed(),
-        strength_before,
-        tried_before,
-        strength_after,
-        tried_after,
+        runs: shrinker.runs() + 1,
+        took: shrinker.elapsed(),
+        strength_before: of_original.0,
+        tried_before: of_original.1,
+        strength_after: of_result.0,
+        tried_after: of_result.1,
         cut_short,
-        faults: last.faults,
+        faults: Vec::new(),
+        of_branches: shrinker.has_forked().then_some(identity),
     })
 }
 
@@ -238,84 +269,76 @@ pub fn put_unexpected_first(scenario: &mut Scenario, seed: Seed) {
     }
 }
 
-/// Whether a safety check failed during the chaos phase. Candidates then need not run beyond that phase, if its
-/// end is known in advance.
-fn in_chaos(scenario: &Scenario, run: &Run) -> bool {
-    run.violations.first().filter(|_| !scenario.waits_for_stack()).is_some_and(|first| {
-        let safety = |info: &CheckInfo| info.name == first.check && info.kind == Kind::Safety;
-        Duration::from_nanos(first.at.0) < scenario.phases.chaos.0 && CATALOGUE.iter().any(safety)
-    })
-}
-
 fn options(stop_at_first: bool) -> Options {
     Options { engine: Engine::Direct, stop_at_first, ..Options::default() }
 }
 
-fn rounds(lab: &mut Lab<'_>, now: &mut Scenario, strength_before: usize) {
+fn rounds(shrinker: &mut Shrinker<'_>, now: &mut Scenario, strength_before: usize) {
     let mut strength = strength_before;
-    if !lab.needs_plant() {
-        lab.adopt(now, Scenario { plant: Vec::new(), ..now.clone() });
+    if !shrinker.needs_plant() {
+        shrinker.adopt(now, Scenario { plant: Vec::new(), ..now.clone() });
     }
     if now.wire.is_some() {
-        lab.adopt(now, Scenario { wire: None, ..now.clone() });
+        shrinker.adopt(now, Scenario { wire: None, ..now.clone() });
     }
     for round in 0..ROUNDS {
         let before = now.clone();
-        second_cluster::pass(lab, now);
-        lab.doing("faults");
-        on_both(lab, now, faults::pass);
-        stalls::pass(lab, now, None);
-        lab.doing("length");
-        length::pass(lab, now, round == 0);
+        second_cluster::pass(shrinker, now);
+        shrinker.doing("faults");
+        on_both(shrinker, now, faults::pass);
+        stalls::pass(shrinker, now, false);
+        shrinker.doing("length");
+        length::pass(shrinker, now, round == 0);
         if round == 0 {
             // Fewer nodes and clients make all further runs cheaper, so the first round removes them early.
-            size(lab, now);
-            on_both(lab, now, faults::pass);
+            size(shrinker, now);
+            on_both(shrinker, now, faults::pass);
         }
         if round == 0 || now.faults.len() > faults::MANY {
-            lab.doing("faults");
-            lab.unguard();
-            faults::with_other_seeds(lab, now);
+            shrinker.doing("faults");
+            shrinker.unguard();
+            faults::with_other_seeds(shrinker, now);
         }
-        if now.faults.len() <= FEW && strength_of(lab, now, &mut strength) < SEEDS {
-            lab.doing("roles of nodes");
-            strength = roles::pass(lab, now, strength);
-            lab.doing("triggers");
-            strength = triggers::pass(lab, now, strength);
-            lab.doing("stronger failure");
-            strength = stronger::pass(lab, now, strength);
+        if now.faults.len() <= FEW && strength_of(shrinker, now, &mut strength) < SEEDS {
+            shrinker.doing("roles of nodes");
+            strength = roles::pass(shrinker, now, strength);
+            shrinker.doing("triggers");
+            strength = triggers::pass(shrinker, now, strength);
+            shrinker.doing("stronger failure");
+            strength = stronger::pass(shrinker, now, strength);
         }
-        lab.guard(now);
-        size(lab, now);
-        on_both(lab, now, load::pass);
-        lab.doing("shorter faults");
-        on_both(lab, now, spans::pass);
-        lab.doing("settings");
-        on_both(lab, now, defaults::pass);
-        lab.doing("round numbers");
-        on_both(lab, now, round::pass);
-        if *now == before || lab.stopped() {
+        shrinker.guard(now);
+        size(shrinker, now);
+        on_both(shrinker, now, load::pass);
+        shrinker.doing("shorter faults");
+        on_both(shrinker, now, spans::pass);
+        shrinker.doing("settings");
+        on_both(shrinker, now, defaults::pass);
+        shrinker.doing("round numbers");
+        on_both(shrinker, now, round::pass);
+        if *now == before || shrinker.stopped() {
             return;
         }
     }
 }
 
-fn size(lab: &mut Lab<'_>, now: &mut Scenario) {
-    lab.doing("nodes");
-    on_both(lab, now, nodes::pass);
-    lab.doing("workload");
-    on_both(lab, now, load::fewer);
+fn size(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
+    shrinker.doing("nodes");
+    on_both(shrinker, now, nodes::pass);
+    shrinker.doing("workload");
+    on_both(shrinker, now, load::fewer);
 }
 
-fn strength_of(lab: &mut Lab<'_>, now: &Scenario, strength: &mut usize) -> usize {
-    if !lab.stopped() {
-        *strength = lab.count(now, SEEDS, 0).unwrap_or(0);
+fn strength_of(shrinker: &mut Shrinker<'_>, now: &Scenario, strength: &mut usize) -> usize {
+    if !shrinker.stopped() {
+        *strength = shrinker.count(now, SEEDS, 0).unwrap_or(0);
     }
     *strength
 }
 
-/// Records the origin of the shrunk scenario. An earlier origin keeps its finder and its seed.
-fn tell_origin(scenario: &mut Scenario, seed: Seed, run: &Run) {
+/// Records in a shrunk scenario what its run shows, and its origin. An earlier origin keeps its finder and its seed.
+pub fn describe(scenario: &mut Scenario, seed: Seed, run: &Run) {
+    scenario.about = about::shown(run, scenario.has_stub_faults()).or(scenario.about.take());
     let mut origin = scenario.origin.take().unwrap_or_default();
     origin.found_by.get_or_insert_with(|| "trial shrink".into());
     origin.seed.get_or_insert(seed);

@@ -2,7 +2,7 @@
 
 use trial_sim::Scenario;
 
-use super::{lab::Lab, mend};
+use super::{mend, shrinker::Shrinker};
 use crate::scenario::{
     file::{Config, Racks, SecondCluster, Topic, Topology},
     values::{Selector, Setting},
@@ -10,12 +10,12 @@ use crate::scenario::{
 
 /// Removes brokers and controllers. Later nodes move up by one number, and faults that name a removed node
 /// are removed.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     if now.topology.combined > 0 {
         let mut dedicated = now.clone();
         dedicated.topology.combined = 0;
-        lab.adopt(now, dedicated);
-        fewer(lab, now, |it| it.topology.combined, without_combined);
+        shrinker.adopt(now, dedicated);
+        fewer(shrinker, now, |it| it.topology.combined, without_combined);
     }
     // Tries a single controller first, since it is by far the simplest quorum. Removing one controller at a time would
     // pass through a quorum of two, which has no majority once one of them fails.
@@ -23,13 +23,13 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
     while alone.topology.voter_count() > 1 {
         alone = without_controller(&alone, alone.topology.voter_count());
     }
-    lab.adopt(now, alone);
-    fewer(lab, now, |it| it.topology.voter_count(), without_controller);
-    fewer(lab, now, |it| it.topology.brokers, without_broker);
+    shrinker.adopt(now, alone);
+    fewer(shrinker, now, |it| it.topology.voter_count(), without_controller);
+    fewer(shrinker, now, |it| it.topology.brokers, without_broker);
 }
 
 fn fewer(
-    lab: &mut Lab<'_>,
+    shrinker: &mut Shrinker<'_>,
     now: &mut Scenario,
     count: impl Fn(&Scenario) -> u32,
     without: impl Fn(&Scenario, u32) -> Scenario,
@@ -37,7 +37,7 @@ fn fewer(
     while count(now) > 1 {
         let found = (1..=count(now)).rev().any(|nth| {
             let candidate = without(now, nth);
-            lab.adopt(now, candidate)
+            shrinker.adopt(now, candidate)
         });
         if !found {
             return;

@@ -8,7 +8,7 @@ use trial_sim::{
     trace::{Reader, Step, is_chatter, is_conversation, names::RunNames, world_event::WorldEvent},
 };
 
-use super::lab::Lab;
+use super::shrinker::Shrinker;
 use crate::scenario::values::{PartitionName, TriggerKind, WorldKind};
 
 /// An event that a fault could wait for.
@@ -60,9 +60,9 @@ impl Reader for EventRecorder {
 }
 
 /// Runs a scenario; returns the run and its events in order.
-pub fn read(lab: &mut Lab<'_>, scenario: &Scenario) -> Option<(Run, Vec<ObservedEvent>)> {
+pub fn read(shrinker: &mut Shrinker<'_>, scenario: &Scenario) -> Option<(Run, Vec<ObservedEvent>)> {
     let all = Arc::new(Mutex::new(Vec::new()));
-    let run = lab.watch(scenario, vec![Box::new(EventRecorder(all.clone()))])?;
+    let run = shrinker.watch(scenario, vec![Box::new(EventRecorder(all.clone()))])?;
     let observed = std::mem::take(&mut *all.lock().unwrap_or_else(std::sync::PoisonError::into_inner));
     Some((run, observed))
 }

@@ -3,8 +3,8 @@
 use trial_sim::Scenario;
 
 use super::{
-    lab::{Lab, SEEDS},
     mend,
+    shrinker::{SEEDS, Shrinker},
 };
 use crate::scenario::values::{PartitionName, Selector};
 
@@ -13,17 +13,17 @@ pub const SAMPLE: usize = 10;
 
 /// Replaces numbered nodes by roles (leader, follower, active or standby controller), wherever the scenario then fails
 /// with more seeds. Returns how many of the other seeds make `now` fail.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, mut strength: usize) -> usize {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario, mut strength: usize) -> usize {
     for fault in 0..now.faults.len() {
         for position in 0..mend::selectors(&mut now.faults[fault].clone()).len() {
-            strength = replace_one(lab, now, fault, position, strength);
+            strength = replace_one(shrinker, now, fault, position, strength);
         }
     }
     strength
 }
 
 fn replace_one(
-    lab: &mut Lab<'_>,
+    shrinker: &mut Shrinker<'_>,
     now: &mut Scenario,
     fault: usize,
     position: usize,
@@ -32,12 +32,12 @@ fn replace_one(
     let own = mend::selectors(&mut now.faults[fault].clone())[position].clone();
     let base = now.clone();
     for role in roles_of(&base, &own) {
-        if strength == SEEDS || lab.stopped() {
+        if strength == SEEDS || shrinker.stopped() {
             break;
         }
         let mut candidate = base.clone();
         *mend::selectors(&mut candidate.faults[fault])[position] = role;
-        if let Some(better) = stronger(lab, &candidate, strength) {
+        if let Some(better) = stronger(shrinker, &candidate, strength) {
             (*now, strength) = (candidate, better);
         }
     }
@@ -60,11 +60,11 @@ fn roles_of(scenario: &Scenario, own: &Selector) -> Vec<Selector> {
 
 /// How many of the other seeds make `candidate` fail. `None` if at most `than` do, or if `candidate` passes under its
 /// own seed.
-pub fn stronger(lab: &mut Lab<'_>, candidate: &Scenario, than: usize) -> Option<usize> {
-    if than >= SEEDS || !lab.fails(candidate) {
+pub fn stronger(shrinker: &mut Shrinker<'_>, candidate: &Scenario, than: usize) -> Option<usize> {
+    if than >= SEEDS || !shrinker.fails(candidate) {
         return None;
     }
     // Tries a few seeds first. They must fail at least as often as the current scenario does on average.
-    lab.count(candidate, SAMPLE, (than * SAMPLE / SEEDS).max(1))?;
-    lab.count(candidate, SEEDS, than + 1)
+    shrinker.count(candidate, SAMPLE, (than * SAMPLE / SEEDS).max(1))?;
+    shrinker.count(candidate, SEEDS, than + 1)
 }

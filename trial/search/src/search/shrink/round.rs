@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use trial_sim::Scenario;
 
-use super::lab::Lab;
+use super::shrinker::Shrinker;
 use crate::scenario::{file::Fault, values::Span};
 
 /// Rounds the start, delay and length of faults wherever the scenario still fails.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let times: [fn(&mut Fault) -> &mut Option<Span>; 3] =
         [|it| &mut it.when.at, |it| &mut it.when.delay, |it| &mut it.lasts];
     for at in 0..now.faults.len() {
@@ -16,7 +16,7 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
         for rounder in from.into_iter().flat_map(rounder) {
             let mut candidate = now.clone();
             candidate.faults[at].when.event.iter_mut().for_each(|it| it.from = Some(rounder));
-            if lab.adopt(now, candidate) {
+            if shrinker.adopt(now, candidate) {
                 break;
             }
         }
@@ -30,7 +30,7 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
                 if candidate.faults[at].when.trigger().is_none() {
                     candidate.faults[at].when.at = Some(rounder);
                 }
-                if lab.adopt(now, candidate) {
+                if shrinker.adopt(now, candidate) {
                     break;
                 }
             }

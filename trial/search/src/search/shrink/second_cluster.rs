@@ -3,35 +3,35 @@
 use trial_model::mirror::NAME;
 use trial_sim::Scenario;
 
-use super::{lab::Lab, mend};
+use super::{mend, shrinker::Shrinker};
 use crate::scenario::{file::SecondCluster, values::Selector};
 
 /// Removes the second cluster. If the failure needs it, removes the failover and the settings of the link.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     if now.second_cluster.is_none() {
         return;
     }
-    lab.doing("second cluster");
+    shrinker.doing("second cluster");
     let mut alone = Scenario { second_cluster: None, ..now.clone() };
     let mirror = Selector::Client(NAME.into());
     mend::rename_nodes(&mut alone, |node| (*node != mirror).then(|| node.clone()));
-    lab.adopt(now, alone);
+    shrinker.adopt(now, alone);
     let plainer: [fn(&mut SecondCluster); 2] = [|it| it.failover = None, |it| it.mirror.link = None];
     for change in plainer {
         let mut candidate = now.clone();
         candidate.second_cluster.as_deref_mut().into_iter().for_each(change);
-        lab.adopt(now, candidate);
+        shrinker.adopt(now, candidate);
     }
 }
 
-/// Runs a pass on the first cluster, and then on the second one. The pass must try its candidates with [`Lab::adopt`].
-pub fn on_both(lab: &mut Lab<'_>, now: &mut Scenario, pass: fn(&mut Lab<'_>, &mut Scenario)) {
-    pass(lab, now);
+/// Runs a pass on the first cluster, and then on the second one. The pass must try its candidates with [`Shrinker::adopt`].
+pub fn on_both(shrinker: &mut Shrinker<'_>, now: &mut Scenario, pass: fn(&mut Shrinker<'_>, &mut Scenario)) {
+    pass(shrinker, now);
     if now.second_cluster.is_some() {
         let mut other = mend::swapped(now);
-        lab.swap_clusters(true);
-        pass(lab, &mut other);
-        lab.swap_clusters(false);
+        shrinker.swap_clusters(true);
+        pass(shrinker, &mut other);
+        shrinker.swap_clusters(false);
         *now = mend::swapped(&other);
     }
 }

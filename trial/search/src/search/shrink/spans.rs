@@ -2,7 +2,7 @@
 
 use trial_sim::Scenario;
 
-use super::lab::Lab;
+use super::shrinker::Shrinker;
 use crate::scenario::{
     file::{Fault, Part},
     values::{Chance, Selector, Span, Spread},
@@ -13,12 +13,12 @@ use crate::scenario::{
 const LENGTHS: [u64; 14] = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000];
 
 /// Makes each fault shorter, simpler and weaker.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario) {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     for at in 0..now.faults.len() {
-        plainer(lab, now, at);
-        sides(lab, now, at);
-        shorter(lab, now, at, |fault| &mut fault.lasts);
-        weaker(lab, now, at);
+        plainer(shrinker, now, at);
+        sides(shrinker, now, at);
+        shorter(shrinker, now, at, |fault| &mut fault.lasts);
+        weaker(shrinker, now, at);
     }
 }
 
@@ -30,11 +30,16 @@ fn changed(now: &Scenario, at: usize, change: impl FnOnce(&mut Fault)) -> Scenar
 }
 
 /// Replaces one duration of a fault by the shortest of [`LENGTHS`] with which the run still fails.
-fn shorter(lab: &mut Lab<'_>, now: &mut Scenario, at: usize, length: fn(&mut Fault) -> &mut Option<Span>) {
+fn shorter(
+    shrinker: &mut Shrinker<'_>,
+    now: &mut Scenario,
+    at: usize,
+    length: fn(&mut Fault) -> &mut Option<Span>,
+) {
     let Some(own) = *length(&mut now.faults[at].clone()) else { return };
     for millis in LENGTHS {
         let shorter = Span::millis(millis);
-        if shorter >= own || lab.adopt(now, changed(now, at, |fault| *length(fault) = Some(shorter))) {
+        if shorter >= own || shrinker.adopt(now, changed(now, at, |fault| *length(fault) = Some(shorter))) {
             return;
         }
     }
@@ -42,17 +47,17 @@ fn shorter(lab: &mut Lab<'_>, now: &mut Scenario, at: usize, length: fn(&mut Fau
 
 /// Simplifies a fault. It happens once instead of several times. It affects every message or disk operation instead of
 /// a random part, and both directions of a link. A crash keeps unflushed data.
-fn plainer(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
-    lab.adopt(now, changed(now, at, |fault| fault.times = None));
+fn plainer(shrinker: &mut Shrinker<'_>, now: &mut Scenario, at: usize) {
+    shrinker.adopt(now, changed(now, at, |fault| fault.times = None));
     for count in [1, 2, 5] {
         let mut candidate = now.clone();
         if let trial_sim::Action::FailRequest(it) = &mut candidate.faults[at].act
             && it.count.replace(count).is_none_or(|own| own > count)
         {
-            lab.adopt(now, candidate);
+            shrinker.adopt(now, candidate);
         }
     }
-    lab.adopt(
+    shrinker.adopt(
         now,
         changed(now, at, |fault| {
             for (_, part) in fault.act.parts() {
@@ -67,7 +72,7 @@ fn plainer(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
 }
 
 /// Removes nodes from the sides of a cut. Each side keeps at least one.
-fn sides(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
+fn sides(shrinker: &mut Shrinker<'_>, now: &mut Scenario, at: usize) {
     let mut before = now.faults[at].clone();
     let Some(before) = sides_of(&mut before) else { return };
     for side in (0..before.len()).rev() {
@@ -79,7 +84,7 @@ fn sides(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
                     side.remove(node);
                 }
             });
-            lab.adopt(now, candidate);
+            shrinker.adopt(now, candidate);
         }
     }
 }
@@ -92,7 +97,7 @@ fn sides_of(fault: &mut Fault) -> Option<&mut Vec<Vec<Selector>>> {
 }
 
 /// Makes a delay shorter and constant.
-fn weaker(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
+fn weaker(shrinker: &mut Shrinker<'_>, now: &mut Scenario, at: usize) {
     let Some(own) = now.faults[at].act.clone().delay().map(|by| *by) else { return };
     for millis in LENGTHS {
         let less = Spread::fixed(Span::millis(millis));
@@ -101,7 +106,7 @@ fn weaker(lab: &mut Lab<'_>, now: &mut Scenario, at: usize) {
                 *by = less;
             }
         });
-        if less.max >= own.max || lab.adopt(now, candidate) {
+        if less.max >= own.max || shrinker.adopt(now, candidate) {
             return;
         }
     }

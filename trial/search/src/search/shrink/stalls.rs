@@ -7,10 +7,9 @@
 
 use std::time::Duration;
 
-use trial_model::time::Instant;
-use trial_sim::{Run, Scenario, guests::stall::Stall, scenario::faults::preempt::Preempt};
+use trial_sim::{Scenario, guests::stall::Stall, scenario::faults::preempt::Preempt};
 
-use super::{lab::Lab, mend};
+use super::{facts::RunFacts, mend, shrinker::Shrinker};
 use crate::scenario::{
     file::{Action, Fault, When},
     values::{Selector, Span},
@@ -30,33 +29,33 @@ fn others(scenario: &Scenario) -> Vec<Fault> {
     scenario.faults.iter().filter(|it| !is_random(it)).cloned().collect()
 }
 
-fn random_stalls(run: &Run) -> Vec<&Stall> {
-    run.programs.stalls.iter().filter(|it| !it.is_only).collect()
+fn random_stalls(run: &RunFacts) -> Vec<&Stall> {
+    run.stalls.iter().filter(|it| !it.is_only).collect()
 }
 
-/// `first` is the run of `now`, which only the first pass knows. Only that pass tries other stalls.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, first: Option<&Run>) {
+/// Only the first pass tries other stalls.
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario, is_first: bool) {
     let Some(id) = now.faults.iter().find(|it| is_random(it)).map(|it| it.id.clone()) else { return };
-    lab.doing("stalls");
+    shrinker.doing("stalls");
     let original = now.clone();
-    if lab.adopt(now, with(now, others(now))) {
+    if shrinker.adopt(now, with(now, others(now))) {
         return;
     }
-    let watched = if first.is_none() { lab.watch(now, Vec::new()) } else { None };
-    let Some(run) = first.or(watched.as_ref()) else { return };
-    let Some(stall) = last_needed(lab, now, run) else { return };
-    if keep_only(lab, now, &id, run, stall, ATTEMPTS) || first.is_none() {
+    let Some(run) = &shrinker.facts(now) else { return };
+    let Some(stall) = last_needed(shrinker, now, run) else { return };
+    if keep_only(shrinker, now, &id, run, stall, ATTEMPTS) || !is_first {
         return;
     }
     // A failure that ends the stalls needs no bisection, so each draw takes only two runs.
     let needs_last = random_stalls(run).last() == Some(&stall);
     for nth in 1..=if needs_last { DRAWS } else { DRAWS / 4 } {
         let mut other = redrawn(&original, nth);
-        let Some(run) = lab.watch(&other, Vec::new()).filter(|it| !it.violations.is_empty()) else {
+        let Some(run) = shrinker.facts(&other).filter(|it| it.violation.is_some()) else {
             continue;
         };
-        let stall = if needs_last { random_stalls(&run).pop() } else { last_needed(lab, &mut other, &run) };
-        if stall.is_some_and(|it| keep_only(lab, &mut other, &id, &run, it, 1)) {
+        let stall =
+            if needs_last { random_stalls(&run).pop() } else { last_needed(shrinker, &mut other, &run) };
+        if stall.is_some_and(|it| keep_only(shrinker, &mut other, &id, &run, it, 1)) {
             *now = other;
             return;
         }
@@ -64,15 +63,15 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, first: Option<&Run>) {
 }
 
 /// Ends the random stalls as early as the failure allows. Returns the last one.
-fn last_needed<'a>(lab: &mut Lab<'_>, now: &mut Scenario, run: &'a Run) -> Option<&'a Stall> {
+fn last_needed<'a>(shrinker: &mut Shrinker<'_>, now: &mut Scenario, run: &'a RunFacts) -> Option<&'a Stall> {
     let stalls = random_stalls(run);
     if let Some(shorter) = stalls.last().and_then(|last| without_rest(now, run, last)) {
-        lab.adopt(now, shorter);
+        shrinker.adopt(now, shorter);
     }
     let (mut too_few, mut enough) = (0, stalls.len());
     while enough - too_few > 1 {
         let middle = too_few.midpoint(enough);
-        match lab.adopt(now, ending_after(now, run, stalls[middle - 1])) {
+        match shrinker.adopt(now, ending_after(now, run, stalls[middle - 1])) {
             true => enough = middle,
             false => too_few = middle,
         }
@@ -82,23 +81,23 @@ fn last_needed<'a>(lab: &mut Lab<'_>, now: &mut Scenario, run: &'a Run) -> Optio
 
 /// Replaces the random stalls by this one, if the failure stays.
 fn keep_only(
-    lab: &mut Lab<'_>,
+    shrinker: &mut Shrinker<'_>,
     now: &mut Scenario,
     id: &str,
-    run: &Run,
+    run: &RunFacts,
     stall: &Stall,
     attempts: u64,
 ) -> bool {
     let alone = |now: &Scenario, attempt| with(now, vec![only(id, run, stall, attempt)]);
     let beside =
         |now: &Scenario, attempt| with(now, [others(now), vec![only(id, run, stall, attempt)]].concat());
-    let is_reached = |run: Run| run.programs.stalls.iter().any(|it| it.point == stall.point);
+    let is_reached = |run: RunFacts| run.stalls.iter().any(|it| it.point == stall.point);
     for attempt in 0..attempts {
         // The last attempt begins first. If it never gets to the place, no other does.
-        if attempt == 1 && !lab.watch(&beside(now, attempts - 1), Vec::new()).is_some_and(is_reached) {
+        if attempt == 1 && !shrinker.facts(&beside(now, attempts - 1)).is_some_and(is_reached) {
             break;
         }
-        if lab.adopt(now, alone(now, attempt)) || lab.adopt(now, beside(now, attempt)) {
+        if shrinker.adopt(now, alone(now, attempt)) || shrinker.adopt(now, beside(now, attempt)) {
             return true;
         }
     }
@@ -124,33 +123,31 @@ fn with(scenario: &Scenario, faults: Vec<Fault>) -> Scenario {
 }
 
 /// The scenario without all that follows `last`, if that makes its runs much cheaper.
-fn without_rest(scenario: &Scenario, run: &Run, last: &Stall) -> Option<Scenario> {
-    let chaos =
-        Duration::from_secs(Instant(last.at).since(run.programs.ready.unwrap_or_default()).as_secs() + 3);
-    let has_begun = |fault: &&Fault| run.faults.iter().any(|it| it.id == fault.id && it.at.0 <= last.at);
+fn without_rest(scenario: &Scenario, run: &RunFacts, last: &Stall) -> Option<Scenario> {
+    let chaos = Duration::from_secs(run.time(last.at).as_secs() + 3);
+    let has_begun = |fault: &&Fault| run.faults.iter().any(|it| it.id == fault.id && it.at <= last.at);
     let mut shorter = with(scenario, scenario.faults.iter().filter(has_begun).cloned().collect());
     shorter.phases.chaos = Span(chaos);
     (chaos * 4 < scenario.phases.chaos.0 * 3).then_some(shorter)
 }
 
 /// The scenario without the random stalls after `last`.
-fn ending_after(scenario: &Scenario, run: &Run, last: &Stall) -> Scenario {
-    let end = Instant(last.at + MILLISECOND);
+fn ending_after(scenario: &Scenario, run: &RunFacts, last: &Stall) -> Scenario {
+    let end = last.at + MILLISECOND;
     let ending = |fault: &Fault| {
         if !is_random(fault) {
             return Some(fault.clone());
         }
         let began = run.faults.iter().find(|it| it.id == fault.id && it.at < end)?.at;
-        let most = Span(end.since(began));
+        let most = Span(Duration::from_nanos(end - began));
         Some(Fault { lasts: Some(fault.lasts.map_or(most, |it| it.min(most))), ..fault.clone() })
     };
     with(scenario, scenario.faults.iter().filter_map(ending).collect())
 }
 
 /// A fault with only this stall. Later attempts meet earlier records, and last longer: earlier stalls may have left a backlog.
-fn only(id: &str, run: &Run, stall: &Stall, attempt: u64) -> Fault {
-    let origin = run.programs.ready.unwrap_or_default().0;
-    let at = stall.at.saturating_sub(origin + 2 * MILLISECOND + attempt * attempt * stall.length / 3);
+fn only(id: &str, run: &RunFacts, stall: &Stall, attempt: u64) -> Fault {
+    let at = stall.at.saturating_sub(run.ready + 2 * MILLISECOND + attempt * attempt * stall.length / 3);
     let by =
         Span(Duration::from_nanos(stall.length * (2 + attempt))).clamp(Preempt::SHORTEST, Preempt::LONGEST);
     let node = Selector::Client(stall.program.clone());

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use trial_sim::Scenario;
 
-use super::{lab::Lab, lab::SEEDS, roles::stronger};
+use super::{roles::stronger, shrinker::SEEDS, shrinker::Shrinker};
 use crate::scenario::{
     file::{Actor, Trigger},
     values::{Rate, Span},
@@ -17,15 +17,15 @@ pub const STRONG: usize = 45;
 
 /// Repeats or prolongs faults, makes producers send more, places replicas explicitly, and prolongs the chaos phase,
 /// wherever clearly more of the other seeds then fail. Returns how many of the other seeds make `now` fail.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, mut strength: usize) -> usize {
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario, mut strength: usize) -> usize {
     let ways: [fn(&Scenario) -> Vec<Scenario>; 5] = [placed, repeated, longer, busier, later];
     for way in ways {
         for candidate in way(now) {
-            if strength >= STRONG || lab.stopped() {
+            if strength >= STRONG || shrinker.stopped() {
                 return strength;
             }
-            if lab.in_time(&candidate)
-                && let Some(better) = stronger(lab, &candidate, (strength + WORTH - 1).min(SEEDS - 1))
+            if shrinker.in_time(&candidate)
+                && let Some(better) = stronger(shrinker, &candidate, (strength + WORTH - 1).min(SEEDS - 1))
             {
                 (*now, strength) = (candidate, better);
             }

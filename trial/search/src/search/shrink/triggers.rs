@@ -6,9 +6,9 @@ use trial_model::time::Instant;
 use trial_sim::Scenario;
 
 use super::{
-    lab::{Lab, SEEDS},
     reading::{self, ObservedEvent},
     roles::stronger,
+    shrinker::{SEEDS, Shrinker},
 };
 use crate::scenario::{
     file::{EventPattern, Fault, When},
@@ -27,8 +27,8 @@ const DELAYS: [u64; 9] = [0, 1, 2, 5, 10, 20, 50, 100, 200];
 
 /// Lets faults wait for events instead of fixed times, wherever at least as many of the other seeds then fail. Returns
 /// how many of the other seeds make `now` fail.
-pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, mut strength: usize) -> usize {
-    let Some((run, mut observed)) = reading::read(lab, now) else { return strength };
+pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario, mut strength: usize) -> usize {
+    let Some((run, mut observed)) = reading::read(shrinker, now) else { return strength };
     observed.retain(|it| Some(it.at) >= run.programs.ready);
     let mut order: Vec<(Instant, String)> =
         run.faults.iter().map(|fault| (fault.at, fault.id.clone())).collect();
@@ -38,7 +38,7 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, mut strength: usize) -> usize
         let timed = now.faults.iter().any(|fault| fault.id == *id && fault.when.at.is_some());
         // A fault that waits for another fault may do better with an event.
         let follows = now.faults.iter().any(|fault| fault.id == *id && fault.when.step.is_some());
-        if !(timed || follows) || lab.stopped() {
+        if !(timed || follows) || shrinker.stopped() {
             continue;
         }
         let before = nth.checked_sub(1).map(|before| &order[before]);
@@ -52,12 +52,12 @@ pub fn pass(lab: &mut Lab<'_>, now: &mut Scenario, mut strength: usize) -> usize
             if strength == SEEDS && found.is_some() {
                 break;
             }
-            if let Some(better) = stronger(lab, &candidate, than) {
+            if let Some(better) = stronger(shrinker, &candidate, than) {
                 (*now, strength, found) = (candidate, better, Some(when));
             }
         }
         if found.is_some() {
-            strength = delays(lab, now, id, strength);
+            strength = delays(shrinker, now, id, strength);
         }
     }
     strength
@@ -119,7 +119,7 @@ fn waiting(scenario: &Scenario, faults: &[(Instant, String)], when: &When) -> Sc
 }
 
 /// Tries other delays between the event and the fault.
-fn delays(lab: &mut Lab<'_>, now: &mut Scenario, id: &str, mut strength: usize) -> usize {
+fn delays(shrinker: &mut Shrinker<'_>, now: &mut Scenario, id: &str, mut strength: usize) -> usize {
     let base = now.clone();
     for delay in DELAYS {
         if strength == SEEDS {
@@ -128,7 +128,7 @@ fn delays(lab: &mut Lab<'_>, now: &mut Scenario, id: &str, mut strength: usize) 
         let mut candidate = base.clone();
         let delayed = |fault: &mut Fault| fault.when.delay = (delay > 0).then_some(Span::millis(delay));
         candidate.faults.iter_mut().filter(|fault| fault.id == id).for_each(delayed);
-        if let Some(better) = stronger(lab, &candidate, strength) {
+        if let Some(better) = stronger(shrinker, &candidate, strength) {
             (*now, strength) = (candidate, better);
         }
     }
