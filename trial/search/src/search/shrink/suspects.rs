@@ -52,13 +52,12 @@ pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario, early: Duration) {
     }
 }
 
-/// Moves all faults to the time `early`.
+/// Moves all faults to the time `early`, or a little later: a failure may depend on the phase of a timer.
 pub fn move_forward(shrinker: &mut Shrinker<'_>, now: &mut Scenario, early: Duration) {
-    if let Some(moved) =
-        FailingRun::of(shrinker, now).and_then(|it| it.moved(it.shortened(now.clone()), early))
-    {
-        shrinker.adopt(now, moved);
-    }
+    let Some(failing) = FailingRun::of(shrinker, now) else { return };
+    let short = failing.shortened(now.clone());
+    let moved = |later: u64| failing.moved(short.clone(), early + Duration::from_secs(later));
+    [0, 1, 2, 4, 7, 11].into_iter().map_while(moved).any(|it| shrinker.adopt(now, it));
 }
 
 /// A time at which the cluster and its clients are likely to work.
