@@ -81,7 +81,7 @@ fn branches_of_the_model_have_the_events_and_violations_of_plain_runs() {
 fn the_fault_that_lost_the_records_is_found_at_once_and_moves_forward() {
     let project = trial_tests::project!("runner-shrink");
     project.write("it.json", late_loss(47).to_string());
-    trial(&project, "shrink it.json --time 0s --runs 4 -o small.json", "on");
+    trial(&project, "shrink it.json --time 0s --runs 8 -o small.json", "on");
     let small: Value = serde_json::from_str(&project.read("small.json")).expect("the repro is JSON");
     let [fault] = &small["faults"].as_array().expect("it has faults")[..] else { panic!("{small}") };
     assert_eq!((&fault["id"], &fault["when"]["at"]), (&json!("isolate"), &json!("7s")));

@@ -21,13 +21,11 @@ pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
 /// another only two.
 pub fn with_other_seeds(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
     let base = now.clone();
-    let own = base.seed.unwrap_or(Seed(1)).0;
     let tried: u64 = if base.faults.len() > MANY { 24 } else { 8 };
     if base.faults.len() < 2 {
         return;
     }
-    // These seeds are different from those that measure the strength.
-    let seeds: Vec<Seed> = (1..=tried).map(|nth| Seed(nth_seed(own, 1_000 + nth))).collect();
+    let seeds = other_seeds(&base, tried);
     let enough = shrinker.runs() + RESEEDED;
     ddmin(&base.faults, |part| {
         // An empty list was already tried under the scenario's own seed.
@@ -36,6 +34,11 @@ pub fn with_other_seeds(shrinker: &mut Shrinker<'_>, now: &mut Scenario) {
             && shrinker.runs() < enough
             && seeds.iter().any(|seed| shrinker.adopt(now, Scenario { seed: Some(*seed), ..fewer.clone() }))
     });
+}
+
+/// Seeds for candidates. They are different from those that measure the strength.
+pub fn other_seeds(scenario: &Scenario, count: u64) -> Vec<Seed> {
+    (1..=count).map(|nth| Seed(nth_seed(scenario.seed.unwrap_or(Seed(1)).0, 1_000 + nth))).collect()
 }
 
 fn with(scenario: &Scenario, faults: &[Fault]) -> Scenario {

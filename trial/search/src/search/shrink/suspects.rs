@@ -7,6 +7,7 @@ use trial_sim::Scenario;
 
 use super::{
     facts::{Damage, RunFacts},
+    faults::other_seeds,
     idle,
     length::{SLACK, round_up},
     shrinker::Shrinker,
@@ -31,7 +32,7 @@ pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario, early: Duration) {
         ids.is_some_and(|ids| failing.adopt_only(shrinker, now, ids, early))
     };
     if guess(shrinker, now, suspects.get(..1)) {
-        return;
+        return move_forward(shrinker, now, early);
     }
     if !guess(shrinker, now, Some(&suspects)) {
         shrinker.adopt(now, idle::without(now, &failing.run));
@@ -52,12 +53,16 @@ pub fn pass(shrinker: &mut Shrinker<'_>, now: &mut Scenario, early: Duration) {
     }
 }
 
-/// Moves all faults to the time `early`, or a little later: a failure may depend on the phase of a timer.
+/// Moves all faults to the time `early`. A failure may depend on who leads by then, or on the phase of a timer. So other
+/// seeds follow, if they need no start of real processes, and then later times.
 pub fn move_forward(shrinker: &mut Shrinker<'_>, now: &mut Scenario, early: Duration) {
     let Some(failing) = FailingRun::of(shrinker, now) else { return };
-    let short = failing.shortened(now.clone());
-    let moved = |later: u64| failing.moved(short.clone(), early + Duration::from_secs(later));
-    [0, 1, 2, 4, 7, 11].into_iter().map_while(moved).any(|it| shrinker.adopt(now, it));
+    let (short, own) = (failing.shortened(now.clone()), now.seed);
+    let others = other_seeds(now, if now.has_real_processes() { 0 } else { 3 });
+    let at_once = [own].into_iter().chain(others.into_iter().map(Some)).map(|seed| (0, seed));
+    let moved =
+        |(later, seed)| failing.moved(Scenario { seed, ..short.clone() }, early + Duration::from_secs(later));
+    at_once.chain([1, 8, 32].map(|later| (later, own))).map_while(moved).any(|it| shrinker.adopt(now, it));
 }
 
 /// A time at which the cluster and its clients are likely to work.
