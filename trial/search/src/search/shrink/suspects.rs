@@ -21,6 +21,8 @@ use crate::scenario::{
 const MANY: usize = 8;
 /// A smaller move of the faults is not worth a run.
 const LEAST_MOVE: Duration = Duration::from_secs(10);
+/// The same with real processes, whose start and `verify` are much of each run.
+const LEAST_MOVE_OF_PROCESSES: Duration = Duration::from_secs(60);
 /// Faults move to the time of the run's first fault. If that is later than this, they move to half of this.
 const WARM: Duration = Duration::from_secs(20);
 
@@ -138,8 +140,9 @@ impl FailingRun {
     fn moved(&self, mut scenario: Scenario, early: Duration) -> Option<Scenario> {
         let start = |fault: &Fault| self.run.starts(&fault.id).next().map(|it| self.run.time(it.at));
         let first = scenario.faults.iter().filter_map(start).min()?;
-        let by = Some(Duration::from_secs(first.saturating_sub(early).as_secs()))
-            .filter(|it| *it >= LEAST_MOVE)?;
+        let least = if scenario.has_real_processes() { LEAST_MOVE_OF_PROCESSES } else { LEAST_MOVE };
+        let by =
+            Some(Duration::from_secs(first.saturating_sub(early).as_secs())).filter(|it| *it >= least)?;
         let earlier = |time: Span| time.0.checked_sub(by).map(Span);
         for fault in &mut scenario.faults {
             let began = start(fault).map(Span);
