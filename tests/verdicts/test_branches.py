@@ -94,8 +94,9 @@ def test_variants_keep_the_counts_of_their_triggers(tmp_path: Path) -> None:
     shrunk = run(tmp_path, "shrink --time=0s --runs=10 --jobs=1 -o small.json")
     assert [it["id"] for it in json.loads((tmp_path / "small.json").read_text())["faults"]] == ["b"]
     explained = run(tmp_path, "explain --time=0s --runs=7 --forks=1")
-    for it in (shrunk, explained):
-        assert len(set(re.findall(r"branch 0x1 (\w+) same", it.stderr))) >= 3, it.stderr
+    # `shrink` needs only its first guess, and that run without faults.
+    for it, least in ((shrunk, 2), (explained, 3)):
+        assert len(set(re.findall(r"branch 0x1 (\w+) same", it.stderr))) >= least, it.stderr
 
 
 def test_a_sweep_shares_starts_in_each_worker(tmp_path: Path) -> None:
