@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{ProgramCpu, files::FileSystem, system_files};
+use crate::{ProgramCpu, files::FileSystem, system_files, trunk::images::Images};
 
 /// The working directory, as programs see it.
 pub const WORKING_DIRECTORY: &str = "/trial/work";
@@ -35,6 +35,7 @@ pub struct Stage {
     pub(crate) folder: PathBuf,
     pub(crate) files: FileSystem,
     pub(crate) cpu: ProgramCpu,
+    pub(crate) images: Images,
     /// Asked while a process keeps its turn for long. If it says no, the machine is stopped as broken.
     pub keeps_waiting: Option<Box<dyn Fn() -> bool + Send + Sync>>,
     /// Tells other runs that the directory is in use.
@@ -73,6 +74,7 @@ impl Stage {
         let files = FileSystem::new(root.join("inodes"))?;
         let folder = root.join("folder");
         let stage = Stage {
+            images: Images::new(&root)?,
             root,
             folder,
             files,
@@ -182,6 +184,7 @@ impl Stage {
 impl Drop for Stage {
     fn drop(&mut self) {
         if self.owner == std::process::id() {
+            self.images.clear();
             let _ = fs::remove_dir_all(&self.root);
         }
     }
