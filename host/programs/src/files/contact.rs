@@ -40,16 +40,25 @@ impl FileSystem {
         }
     }
 
-    fn look_before_contact(&mut self, at: PathAt, action: FileAction, first_directory: u64) -> Result<FileOutcome> {
+    fn look_before_contact(
+        &mut self,
+        at: PathAt,
+        action: FileAction,
+        first_directory: u64,
+    ) -> Result<FileOutcome> {
         use FileAction::*;
         let inode = match action {
             Shortcut | Path | ReadLink => None,
             Open { flags, .. } if flags & (O_ACCMODE | O_CREAT | O_TRUNC) != O_RDONLY => {
                 return Ok(FileOutcome::Contact);
             }
-            Stat | Access { .. } | List | ListModules | Open { .. } | Execute | Content { copies_up: false } => {
-                self.walk(&at, false)?.inode
-            }
+            Stat
+            | Access { .. }
+            | List
+            | ListModules
+            | Open { .. }
+            | Execute
+            | Content { copies_up: false } => self.walk(&at, false)?.inode,
             _ => return Ok(FileOutcome::Contact),
         };
         let changed = inode.filter(|it| self.belongs_to_run(*it));

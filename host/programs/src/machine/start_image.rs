@@ -121,7 +121,8 @@ impl Machine {
 
     /// Brings the command to its first contact, and then gives it the turn.
     pub(super) fn give_first_turn(&mut self, stage: &mut Stage, turn: &Turn) -> Result<(), Trouble> {
-        let PendingStart { image, setup, directory } = self.starts.pending.take().expect("it awaits an image");
+        let PendingStart { image, setup, directory } =
+            self.starts.pending.take().expect("it awaits an image");
         let origin = image.life * TIME_PER_LIFE;
         // A signal must come before its handler is set, and the monotonic clock never goes back.
         if !turn.signals.is_empty() || origin < turn.now + self.starts.clock_ahead {
@@ -167,7 +168,9 @@ impl Machine {
         start.recording = (may_repeat && stage.images.are_of_use()).then(Recording::default);
         self.starts.running = Some(start);
         let result = self.give_turn(stage, turn);
-        if let Some(recording) = self.starts.running.take().and_then(|it| it.recording).filter(|_| result.is_ok()) {
+        if let Some(recording) =
+            self.starts.running.take().and_then(|it| it.recording).filter(|_| result.is_ok())
+        {
             // Without the image, later branches only do more work.
             let _ = stage.images.add(key, recording, id, self.process(id));
         }
@@ -212,11 +215,12 @@ impl Machine {
         message: FileMessage,
     ) -> Option<Vec<u8>> {
         self.files.now = start.began + message.now;
-        let outcome = match self.files_of(stage, id).carry_out_before_contact(message.request, start.directory) {
-            Ok(outcome) => outcome,
-            Err(Stop::Error(error)) => FileOutcome::Failed { error },
-            Err(Stop::Waits) => FileOutcome::Done,
-        };
+        let outcome =
+            match self.files_of(stage, id).carry_out_before_contact(message.request, start.directory) {
+                Ok(outcome) => outcome,
+                Err(Stop::Error(error)) => FileOutcome::Failed { error },
+                Err(Stop::Waits) => FileOutcome::Done,
+            };
         message.is_question.then(|| to_data(&FileReply { news: NO_NEWS, outcome }))
     }
 }

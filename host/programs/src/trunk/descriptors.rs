@@ -160,7 +160,9 @@ impl Descriptions {
     }
 
     pub fn has_memfd_with_content(&self) -> bool {
-        let is_memfd = |it: &Description| it.path.read_link().is_ok_and(|it| it.to_string_lossy().starts_with("/memfd:"));
+        let is_memfd = |it: &Description| {
+            it.path.read_link().is_ok_and(|it| it.to_string_lossy().starts_with("/memfd:"))
+        };
         self.all.iter().any(|it| it.metadata.len() > 0 && is_memfd(it))
     }
 

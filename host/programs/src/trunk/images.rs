@@ -98,8 +98,18 @@ impl Parcel {
         let from = &mut &bytes[..];
         let mut read = || Some((Field::read(from)?, Field::read(from)?, Vec::<u64>::read(from)?));
         let (messages, answers, numbers) = read().ok_or(io::ErrorKind::InvalidData)?;
-        let pages = numbers.as_chunks().0.iter().map(|&[start, end, flag]| Pages { range: start..end, is_read_only: flag != 0 });
-        Ok(Image { key: self.key, recording: Recording { messages, answers }, process, file, pages: pages.collect() })
+        let pages = numbers
+            .as_chunks()
+            .0
+            .iter()
+            .map(|&[start, end, flag]| Pages { range: start..end, is_read_only: flag != 0 });
+        Ok(Image {
+            key: self.key,
+            recording: Recording { messages, answers },
+            process,
+            file,
+            pages: pages.collect(),
+        })
     }
 }
 
@@ -145,7 +155,8 @@ impl Images {
         let file = File::options().read(true).write(true).create(true).truncate(true).open(&path)?;
         fs::remove_file(path)?;
         let numbers = pages.iter().flat_map(|it| [it.range.start, it.range.end, it.is_read_only.into()]);
-        let parts = [to_data(&recording.messages), to_data(&recording.answers), to_data(&Vec::from_iter(numbers))];
+        let parts =
+            [to_data(&recording.messages), to_data(&recording.answers), to_data(&Vec::from_iter(numbers))];
         file.write_all_at(&parts.concat(), size)?;
         let mut copy = fork(id, process)?;
         transfer(&mut copy, nr::pwrite64, &file, &pages)?;
@@ -192,7 +203,8 @@ impl Images {
         let mut bytes = [0; Parcel::SIZE];
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(2))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
-        recvmsg(&self.receiver, &mut [IoSliceMut::new(&mut bytes)], &mut control, RecvFlags::CMSG_CLOEXEC).ok()?;
+        recvmsg(&self.receiver, &mut [IoSliceMut::new(&mut bytes)], &mut control, RecvFlags::CMSG_CLOEXEC)
+            .ok()?;
         let RecvAncillaryMessage::ScmRights(mut rights) = control.drain().next()? else { return None };
         let [key, real_id, size] = std::array::from_fn(|nth| u64::from_ne_bytes(bytes.as_chunks().0[nth]));
         Some(Parcel { key, real_id: real_id as i32, size, line: rights.next()?, file: rights.next()? })
@@ -205,7 +217,9 @@ impl Image {
         let mut copy = fork(id, &self.process)?;
         let protect = |copy: &mut Guest, protection| {
             let mut read_only = self.pages.iter().filter(|it| it.is_read_only).map(|it| &it.range);
-            read_only.try_for_each(|it| copy.call(nr::mprotect, &[it.start, it.end - it.start, protection], Vec::new()).map(drop))
+            read_only.try_for_each(|it| {
+                copy.call(nr::mprotect, &[it.start, it.end - it.start, protection], Vec::new()).map(drop)
+            })
         };
         protect(&mut copy, PROT_READ | PROT_WRITE)?;
         transfer(&mut copy, nr::pread64, &self.file, &self.pages)?;
@@ -231,7 +245,8 @@ fn size_of_pages(pages: &[Pages]) -> u64 {
 /// Lets a process read its pages from a file, or write them there.
 fn transfer(guest: &mut Guest, call: u64, file: &File, pages: &[Pages]) -> io::Result<()> {
     let path = format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd());
-    let (descriptor, mut offset) = (guest.call(nr::openat, &[0, BUFFER, O_RDWR], path.into())?.result as u64, 0);
+    let (descriptor, mut offset) =
+        (guest.call(nr::openat, &[0, BUFFER, O_RDWR], path.into())?.result as u64, 0);
     for Pages { range, .. } in pages {
         let size = range.end - range.start;
         if guest.call(call, &[descriptor, range.start, size, offset], Vec::new())?.result as u64 != size {
@@ -249,7 +264,8 @@ fn written_pages(process: &Process) -> io::Result<Vec<Pages>> {
     const OF_FILE: u64 = 1 << 61;
     /// Larger regions are mostly reserved, and stay as they are.
     const LARGEST: u64 = 256 << 20;
-    let (map, size, mut pages) = (File::open(format!("/proc/{}/pagemap", process.real_id()))?, page_size(), Vec::new());
+    let (map, size, mut pages) =
+        (File::open(format!("/proc/{}/pagemap", process.real_id()))?, page_size(), Vec::new());
     for it in process.maps().lines().filter_map(region) {
         let length = it.range.end - it.range.start;
         if !matches!(&*it.permissions, "rw-p" | "r--p") || it.range.end > STACK.1 || length > LARGEST {
@@ -262,7 +278,8 @@ fn written_pages(process: &Process) -> io::Result<Vec<Pages>> {
         for run in entries.as_chunks().0.chunk_by(|one, next| is_written(one) == is_written(next)) {
             let range = start..start + run.len() as u64 * size;
             start = range.end;
-            pages.extend(is_written(&run[0]).then(|| Pages { range, is_read_only: it.permissions == "r--p" }));
+            pages
+                .extend(is_written(&run[0]).then(|| Pages { range, is_read_only: it.permissions == "r--p" }));
         }
     }
     Ok(pages)
