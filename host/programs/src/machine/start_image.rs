@@ -66,8 +66,9 @@ pub(super) struct RunningStart {
     recording: Option<Recording>,
 }
 
-fn mentions_python(text: &[u8]) -> bool {
-    text.split(|it| !it.is_ascii_alphanumeric() && !b"._-".contains(it)).any(|it| it.starts_with(b"python"))
+/// Whether a word of a text begins with `name`.
+fn mentions(text: &[u8], name: &[u8]) -> bool {
+    text.split(|it| !it.is_ascii_alphanumeric() && !b"._-".contains(it)).any(|it| it.starts_with(name))
 }
 
 impl RunningStart {
@@ -97,7 +98,7 @@ impl Machine {
         });
     }
 
-    /// Whether the command or its script names Python. Other runtimes read the wall clock at once.
+    /// Whether the command or its script names Python. Bash and other runtimes read the wall clock at once.
     fn may_run_python(&self, stage: &mut Stage, setup: &Setup) -> bool {
         let mut head = |path: &[u8]| {
             let (path, mut bytes) = (self.container.working_directory().join(as_path(path)), Vec::new());
@@ -112,7 +113,9 @@ impl Machine {
             Some(path) if is_shell => head(path),
             _ => Vec::new(),
         };
-        setup.arguments.iter().chain([&script]).any(|it| mentions_python(it))
+        let first_line = script.split(|it| *it == b'\n').next().unwrap_or_default();
+        let is_bash = setup.program.ends_with(b"/bash") || !is_shell && mentions(first_line, b"bash");
+        !is_bash && setup.arguments.iter().chain([&script]).any(|it| mentions(it, b"python"))
     }
 
     pub(super) fn awaits_start_image(&self, id: i32) -> bool {
