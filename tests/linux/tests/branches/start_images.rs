@@ -32,6 +32,7 @@ impl Program {
         let (folder, python) = (Scratch::new(), String::from_utf8(python.unwrap().stdout).unwrap());
         fs::write(folder.0.join("app.py"), PROGRAM.replace("LOOK", look)).unwrap();
         fs::write(folder.0.join("shared.py"), "VALUE = 1").unwrap();
+        fs::write(folder.0.join("lives"), "").unwrap();
         Program { folder, run: vec![python, "-S".into(), "app.py".into()] }
     }
 
