@@ -9,6 +9,7 @@ from pathlib import Path
 from test_branches import NEMESIS, campaign, run, write
 
 IN_ACCESS, IN_CLOSE_NOWRITE = 0x1, 0x10
+OF_FAMILY = "0xb7a9c00a5883a101"
 # What it draws before its first contact must be new in the run, and its clocks must be right.
 PROGRAM = """
 import logging, os, random, sys, time
@@ -60,3 +61,17 @@ def test_the_branches_of_a_limb_share_images_with_their_family(tmp_path: Path) -
     ended = run(tmp_path, "fuzz --base=1 --seeds=12 --jobs=2")
     assert "no failures in 12 runs" in ended.stdout
     assert len(re.findall(r"branch 0xb7aa\w+ \w+ same", ended.stderr)) == 2
+
+
+def test_only_new_runs_of_a_family_have_start_images(tmp_path: Path) -> None:
+    def process_id_of_verify(seed: str, **more: object) -> int:
+        write(tmp_path, verify={"run": ["python", "-Sc", "import os; exit(f'FAIL pid {os.getpid()}')"]}, **more)
+        found = re.search(r"FAIL pid (\d+)", run(tmp_path, f"run --seed={seed}").stdout)
+        assert found
+        return int(found[1])
+
+    assert process_id_of_verify(OF_FAMILY) == 1000
+    recorded = json.loads((tmp_path / "target/trial/latest/scenario.json").read_text())["origin"]
+    assert process_id_of_verify(OF_FAMILY, origin=recorded) == 1000
+    del recorded["build"]["start_images"]
+    assert process_id_of_verify(OF_FAMILY, origin=recorded) == process_id_of_verify("0x1") < 1000

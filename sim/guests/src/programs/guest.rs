@@ -36,7 +36,7 @@ use super::{
     recovery::{CrashLoop, Health, UsedTopics},
     restarts::Restarts,
 };
-use crate::{hang::HangSymptom, visit::ClockShift};
+use crate::{hang::HangSymptom, tuning::has_start_images, visit::ClockShift};
 
 /// The memory of a container with a limit is counted so long after a turn.
 const COUNT_MEMORY_AFTER: Duration = Duration::from_millis(500);
@@ -52,7 +52,7 @@ pub struct Guest {
     pub machine: Machine,
     launch: Launch,
     seed: u64,
-    /// The seed that the run has in common with its family, if it has one.
+    /// The seed that the run has in common with its family, if that has start images.
     trunk_seed: Option<u64>,
     lives: u64,
     pub connections: Connections,
@@ -166,7 +166,7 @@ impl Guest {
             machine,
             launch,
             seed,
-            trunk_seed: branch_time(seed).map(|_| seed),
+            trunk_seed: (branch_time(seed).is_some() && has_start_images(scenario)).then_some(seed),
             lives: 0,
             connections,
             placeholders: [secrets, placeholders.into()].concat(),
