@@ -65,8 +65,8 @@ def test_the_branches_of_a_limb_share_images_with_their_family(tmp_path: Path) -
 
 def test_only_new_runs_of_a_family_have_start_images(tmp_path: Path) -> None:
     def process_id_of_verify(seed: str, **more: object) -> int:
-        write(tmp_path, verify={"run": ["python", "-Sc", "import os; exit(f'FAIL pid {os.getpid()}')"]}, **more)
-        found = re.search(r"FAIL pid (\d+)", run(tmp_path, f"run --seed={seed}").stdout)
+        write(tmp_path, verify={"run": ["python", "-Sc", "import os; print('FAIL pid', os.getpid())"]}, **more)
+        found = re.search(r"pid (\d+)", run(tmp_path, f"run --seed={seed}").stdout)
         assert found
         return int(found[1])
 

@@ -339,7 +339,7 @@ fn strength_of(shrinker: &mut Shrinker<'_>, now: &Scenario, strength: &mut usize
 /// Records in a shrunk scenario what its run shows, and its origin. An earlier origin keeps its finder and its seed.
 pub fn describe(scenario: &mut Scenario, seed: Seed, run: &Run) {
     scenario.about = about::shown(run, scenario.has_stub_faults()).or(scenario.about.take());
-    let mut origin = scenario.origin.take().unwrap_or_default();
+    let mut origin = scenario.origin.clone().unwrap_or_default();
     origin.found_by.get_or_insert_with(|| "trial shrink".into());
     origin.seed.get_or_insert(seed);
     origin.build = origin::build_entries(&Build::this(), scenario);
