@@ -108,16 +108,3 @@ def test_a_sweep_shares_starts_in_each_worker(tmp_path: Path) -> None:
         results.append(json.loads(ended.stdout)["runs"])
     assert results[0] == results[1]
     assert len(results[0]) == 7
-
-
-def test_a_campaign_finds_the_one_fault_among_many(tmp_path: Path) -> None:
-    script = "[ ! -e started ] || exit 1; touch started; exec kcat -CquE -b kafka:9092 -t orders"
-    faults = [fault(f"pause-{at}", {"at": f"{at}s"}, "pause") for at in range(2, 60, 2)]
-    faults.append(fault("kill", {"at": "41s"}, "crash"))
-    write(tmp_path, script, is_stack=False, faults=faults, phases={"chaos": "62s", "settle": "5s"})
-    text = run(tmp_path, "fuzz --base=1 --seeds=1 --shrink-time=4s", "on").stdout
-    assert "1 fault is enough (shrunk from 30" in text
-    [repro] = (tmp_path / "target/trial/fuzz/latest/buckets").glob("*/repro.json")
-    assert [it["id"] for it in json.loads(repro.read_text())["faults"]] == ["kill"]
-    typed = [os.environ["TRIAL"], "replay", str(repro), "--no-ci"]
-    assert "identical" in subprocess.run(typed, cwd=tmp_path, capture_output=True, text=True, check=False).stdout

@@ -1,5 +1,6 @@
 """Do limits and ctrl-c end a branch that computes for ever, with all its processes and files?"""
 
+import json
 import os
 import re
 import signal
@@ -53,3 +54,16 @@ def test_explored_rounds_are_their_plain_replays(tmp_path: Path) -> None:
     write(tmp_path, READS, nemesis={"between": ["2s", "5s"], "explore": True, "longest": "5s"})
     checked = run(tmp_path, "fuzz --base=1 --seeds=36 --jobs=1 --shrink-time=0s").stderr
     assert re.findall(r"branch 0x(b7aa\w)\w+ \w+ same", checked) == ["b7aa1", "b7aa2"]
+
+
+def test_a_campaign_finds_the_one_fault_among_many(tmp_path: Path) -> None:
+    script = "[ ! -e started ] || exit 1; touch started; exec kcat -CquE -b kafka:9092 -t orders"
+    faults = [fault(f"pause-{at}", {"at": f"{at}s"}, "pause") for at in range(2, 60, 2)]
+    faults.append(fault("kill", {"at": "41s"}, "crash"))
+    write(tmp_path, script, is_stack=False, faults=faults, phases={"chaos": "62s", "settle": "5s"})
+    text = run(tmp_path, "fuzz --base=1 --seeds=1 --shrink-time=60s", "on").stdout
+    assert "1 fault is enough (shrunk from 30" in text
+    [repro] = (tmp_path / "target/trial/fuzz/latest/buckets").glob("*/repro.json")
+    assert [it["id"] for it in json.loads(repro.read_text())["faults"]] == ["kill"]
+    typed = [os.environ["TRIAL"], "replay", str(repro), "--no-ci"]
+    assert "identical" in subprocess.run(typed, cwd=tmp_path, capture_output=True, text=True, check=False).stdout

@@ -76,4 +76,4 @@ def test_postgresql_uses_prepared_files_only_if_they_have_its_settings(tmp_path:
     (tmp_path / "shop.scenario.json").write_text(json.dumps(scenario))
     project.run()
     printed = (tmp_path / "target/trial/latest/logs/verify.log").read_text()
-    assert f"my \"shop\"|o'ann|{'on' if later else 'off'}" in printed
+    assert f'my "shop"|o\'ann|{"on" if later else "off"}' in printed

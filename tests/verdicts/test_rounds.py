@@ -43,3 +43,11 @@ def test_a_run_does_not_fail_only_because_it_is_long(tmp_path: Path) -> None:
     assert ended.returncode == 0, ended.stdout
     assert ended.stdout.count("it fails without faults if its chaos phase lasts") == 1
     assert "no failures in 12 runs" in ended.stdout
+
+
+def test_the_length_of_a_run_hides_no_other_failure_of_the_same_check(tmp_path: Path) -> None:
+    is_early = "[ -e began ] || date +%s >began; [ $(($(date +%s) - $(cat began))) -lt 9 ]"
+    expires = '(sleep 17; echo "FAIL the licence has expired") &'
+    write(tmp_path, f"{is_early} || echo FAIL a late restart; {expires} {READS}", nemesis=KILLS)
+    ended = run(tmp_path, "fuzz --base=1 --seeds=12 --shard=12/12 --shrink-time=0s", "on")
+    assert (ended.returncode, "a late restart" in ended.stdout) == (1, True), ended.stdout

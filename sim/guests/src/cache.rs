@@ -85,7 +85,14 @@ pub(crate) fn key_of(purpose: &str, scenario: &Scenario) -> String {
 /// What a run has read or looked for.
 pub(crate) fn inputs_of(scenario: &Scenario, outcome: ProgramOutcome) -> io::Result<InputPaths> {
     let folder = scenario.real_folder().canonicalize()?;
-    Ok(outcome.files_read.iter().map(|it| folder.join(it)).chain(outcome.paths_sought).collect())
+    // A program may try a secret as the name of a file. So a missing name is not stored, and all names beside it count.
+    let has_secrets = !Secrets::of(scenario).is_empty();
+    let is_stored = |path: &Path| {
+        !has_secrets || path.symlink_metadata().is_ok() || path.file_name().is_some_and(|it| it == "*.jar")
+    };
+    let sought =
+        outcome.paths_sought.into_iter().map(|it| if is_stored(&it) { it } else { it.with_file_name("*") });
+    Ok(outcome.files_read.iter().map(|it| folder.join(it)).chain(sought).collect())
 }
 
 /// Writes a file of an entry. Programs see its mode, so the umask must not decide it.

@@ -10,9 +10,10 @@ use super::{FileSystem, as_path, volumes::io_error};
 
 impl FileSystem {
     /// Notes that a name was looked up in a directory of the user, whether it is there or not. `*` stands for all names,
-    /// and `*.jar` for those with that ending.
+    /// and `*.jar` for those with that ending. Of a directory of the system, only such lists count.
     pub(super) fn note_sought(&mut self, directory: u64, name: &[u8]) {
-        if let Some(lower) = self.inodes[&directory].lower.as_ref().filter(|it| it.is_users)
+        if let Some(lower) = &self.inodes[&directory].lower
+            && (lower.is_users || lower.in_image.is_none() && name.starts_with(b"*"))
             && !matches!(name, b"." | b"..")
         {
             let (_, names) =

@@ -4,7 +4,7 @@
 //! round takes the place of the long one.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     sync::{Arc, Mutex, PoisonError},
 };
 
@@ -13,21 +13,19 @@ use trial_sim::family::{shared_rounds, with_shared_rounds};
 use super::{desk::RunExecutor, pool::WorkerSlot};
 use crate::{
     report::failure::paragraph,
-    scenario::{Scenario, values::Span},
+    scenario::Scenario,
     search::{
         fuzz::{FinishedRun, Proposal},
         written_out,
     },
 };
 
-/// What the runs without faults have shown. All threads of a campaign share it.
+/// What the long runs without faults have shown. All threads of a campaign share it.
 #[derive(Default)]
 pub struct KnownLengths(Mutex<Lengths>);
 
 #[derive(Default)]
 struct Lengths {
-    /// The check that fails without faults, by the scenario's name and the length of its chaos phase.
-    failures: BTreeMap<(String, Span), Option<String>>,
     /// The scenarios that have a note.
     noted: BTreeSet<String>,
     notes: Vec<String>,
@@ -45,7 +43,7 @@ impl KnownLengths {
 }
 
 impl RunExecutor<'_> {
-    /// Like `try_confirmed`. If a long run fails a check that it also fails without faults, its last round alone counts.
+    /// Like `try_confirmed`. If the checks find the same in a long run without its faults, its last round alone counts.
     pub(super) fn try_within_length(
         &self,
         worker: &mut WorkerSlot,
@@ -55,9 +53,18 @@ impl RunExecutor<'_> {
         let tried = self.try_confirmed(worker, proposal, forks)?;
         let given = self.given(proposal).filter(|it| it.has_families() && it.nemesis.is_some());
         let is_long = proposal.by == "given" && shared_rounds(proposal.seed) > 0;
-        let failure = tried.as_ref().and_then(|it| it.0.failure.as_ref()).filter(|_| is_long);
-        let (Some(given), Some(failure)) = (given, failure) else { return Ok(tried) };
-        if self.check_without_faults(worker, proposal, *forks)?.as_deref() != Some(failure.check()) {
+        let (Some(given), Some((long, findings))) = (given.filter(|_| is_long), &tried) else {
+            return Ok(tried);
+        };
+        let Some(failure) = &long.failure else { return Ok(tried) };
+        let mut calm = Scenario { faults: Vec::new(), ..Scenario::clone(&proposal.scenario) };
+        calm.remove_stub_faults();
+        let calm =
+            self.request_run(worker, &Proposal { scenario: calm.into(), ..proposal.clone() }, *forks)?;
+        let fails_alike = |(calm, found): &(FinishedRun, String)| {
+            calm.failure.as_ref().is_some_and(|it| it.kind() == failure.kind()) && found == findings
+        };
+        if !calm.as_ref().is_some_and(fails_alike) {
             return Ok(tried);
         }
         let seed = with_shared_rounds(proposal.seed, 0);
@@ -76,23 +83,5 @@ impl RunExecutor<'_> {
             self.lengths.with(|it| it.notes.push(note));
         }
         Ok(short)
-    }
-
-    /// The check that an equally long run fails without faults.
-    fn check_without_faults(
-        &self,
-        worker: &mut WorkerSlot,
-        long: &Proposal,
-        forks: bool,
-    ) -> Result<Option<String>, String> {
-        let key = (long.scenario.name.clone(), long.scenario.phases.chaos);
-        if let Some(known) = self.lengths.with(|it| it.failures.get(&key).cloned()) {
-            return Ok(known);
-        }
-        let scenario = Arc::new(Scenario { faults: Vec::new(), ..Scenario::clone(&long.scenario) });
-        let calm = self.request_run(worker, &Proposal { scenario, ..long.clone() }, forks)?;
-        let check = calm.and_then(|it| Some(it.0.failure?.check().to_owned()));
-        self.lengths.with(|it| it.failures.insert(key, check.clone()));
-        Ok(check)
     }
 }

@@ -42,7 +42,7 @@ pub fn extracted(real: &Path, stage: &Stage) -> io::Result<Option<PathBuf>> {
 /// The application of a launcher that runs in an unpacked jar, as in a layered image.
 pub fn unpacked(main: &Main, files: &mut SeenFiles<'_>) -> Option<Main> {
     let Main::Class { class_path: top, name } = main else { return None };
-    let top = Some(Path::new(top)).filter(|_| LAUNCHERS.contains(&name.as_str()))?;
+    let top = LAUNCHERS.contains(&name.as_str()).then_some(Path::new(top))?;
     let name = attribute(&attributes(&files.read(top.join(MANIFEST))?), "Start-Class")?.into();
     let libraries = files.names(top.join(LIBRARIES), ".jar").into_iter().map(|it| format!("{LIBRARIES}{it}"));
     let mut libraries: Vec<String> = libraries.collect();
