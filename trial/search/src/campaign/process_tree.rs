@@ -10,7 +10,6 @@ const TICK: Duration = Duration::from_millis(10);
 struct ProcessStat {
     id: u32,
     is_zombie: bool,
-    parent: u32,
     group: u32,
     /// With that of the children which it has reaped.
     cpu: Duration,
@@ -26,25 +25,27 @@ impl ProcessStat {
         let fields: Vec<&str> = text.rsplit_once(')')?.1.split_whitespace().take(15).collect();
         let number = |field: &&str| field.parse::<u32>().ok();
         let cpu = fields.get(11..15)?.iter().map(|it| Some(TICK * number(it)?)).sum::<Option<_>>()?;
-        let (parent, group) = (number(&fields[1])?, number(&fields[2])?);
-        Some(ProcessStat { id, is_zombie: fields[0] == "Z", parent, group, cpu })
+        Some(ProcessStat { id, is_zombie: fields[0] == "Z", group: number(&fields[2])?, cpu })
     }
 }
 
-fn all_processes() -> Vec<ProcessStat> {
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    entries.filter_map(|it| ProcessStat::read(it.file_name().to_str()?.parse().ok()?)).collect()
+/// Linux lists them by the thread that has started or adopted them.
+fn children_of(id: u32) -> Vec<u32> {
+    let threads = fs::read_dir(format!("/proc/{id}/task")).into_iter().flatten().flatten();
+    let lists: String = threads.flat_map(|it| fs::read_to_string(it.path().join("children"))).collect();
+    lists.split_whitespace().flat_map(str::parse).collect()
 }
 
-/// `None` if the process is gone, or the system has no `/proc`.
+/// `None` if the process is gone, or the system does not list its children.
 pub fn cpu_time(root: u32) -> Option<Duration> {
-    let (mut others, mut waiting, mut total) = (all_processes(), vec![root], None);
+    fs::metadata(format!("/proc/{root}/task/{root}/children")).ok()?;
+    let (mut waiting, mut total) = (vec![root], None);
     // A parent is read before its children. So a child that is reaped meanwhile never counts twice.
     while let Some(id) = waiting.pop() {
         if let Some(stat) = ProcessStat::read(id) {
             *total.get_or_insert_default() += stat.cpu;
         }
-        waiting.extend(others.extract_if(.., |it| it.parent == id).map(|it| it.id));
+        waiting.extend(children_of(id));
     }
     total
 }
@@ -71,7 +72,7 @@ pub fn end_orphans() {
 /// The children that belong to a worker's process group, or to that of a branch.
 fn adopted() -> Vec<ProcessStat> {
     let Some(own) = ProcessStat::read(process::id()) else { return Vec::new() };
-    all_processes().into_iter().filter(|it| it.parent == own.id && it.group != own.group).collect()
+    children_of(own.id).into_iter().filter_map(ProcessStat::read).filter(|it| it.group != own.group).collect()
 }
 
 #[cfg(target_os = "linux")]
@@ -96,7 +97,7 @@ mod tests {
     fn the_time_of_reaped_children_counts() {
         let text = "7 (a) b) Z 3 5 1 0 -1 4194304 90 0 0 0 100 20 3 4 20 0 1 0 55";
         let cpu = Duration::from_millis(1_270);
-        let expected = ProcessStat { id: 7, is_zombie: true, parent: 3, group: 5, cpu };
+        let expected = ProcessStat { id: 7, is_zombie: true, group: 5, cpu };
         assert_eq!(ProcessStat::parse(7, text), Some(expected));
         assert_eq!(ProcessStat::parse(7, "7 (a) S 3"), None);
     }
