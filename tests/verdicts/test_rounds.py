@@ -51,3 +51,16 @@ def test_the_length_of_a_run_hides_no_other_failure_of_the_same_check(tmp_path: 
     write(tmp_path, f"{is_early} || echo FAIL a late restart; {expires} {READS}", nemesis=KILLS)
     ended = run(tmp_path, "fuzz --base=1 --seeds=12 --shard=12/12 --shrink-time=0s", "on")
     assert (ended.returncode, "a late restart" in ended.stdout) == (1, True), ended.stdout
+
+
+def test_the_monotonic_clock_goes_on_across_a_restart_in_a_branch(tmp_path: Path) -> None:
+    (tmp_path / "app.py").write_text(
+        "import os, time\n"
+        "if os.path.exists('began') and not 0 < time.monotonic() - float(open('began').read()) < 30:\n"
+        "    print('FAIL the clock has jumped', flush=True)\n"
+        "open('began', 'w').write(str(time.monotonic()))\n"
+        "os.execvp('kcat', ['kcat', '-CquE', '-b', 'kafka:9092', '-t', 'orders'])\n"
+    )
+    write(tmp_path, "exec python -S app.py", nemesis=KILLS)
+    ended = run(tmp_path, "fuzz --base=1 --seeds=2 --jobs=1 --shrink-time=0s", "on")
+    assert (ended.returncode, "the clock has jumped" in ended.stdout) == (0, False), ended.stdout

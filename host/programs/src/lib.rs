@@ -52,7 +52,6 @@ pub use machine::{
     exec::{ExecId, ExecOutput},
     rewriting::{Invocation, Rewriter, SeenFiles},
     stalls::{StallFault, Stalls, ThreadStall},
-    start_image::StartImage,
 };
 pub use snapshot::{MemoryRegion, ProcessCopy, ProcessView, Snapshot, SnapshotSink};
 pub use sockets::{Ending, LookupFault, NameServer, SocketId, Sockets};

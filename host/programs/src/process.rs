@@ -85,14 +85,6 @@ impl Process {
         Ok(Process::new(self.id, None, self.line.try_clone()?))
     }
 
-    /// Leaves the process alive, also after the end of this branch. It ends with its line, of which this is a copy.
-    pub fn disown(mut self) -> io::Result<OwnedFd> {
-        let line = self.line.try_clone()?;
-        self.owner = None;
-        children::note_disowned(self.id);
-        Ok(line)
-    }
-
     fn new(id: Pid, owner: Option<Pid>, line: OwnedFd) -> Process {
         Process {
             id,

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{ProgramCpu, files::FileSystem, system_files, trunk::images::Images};
+use crate::{ProgramCpu, files::FileSystem, system_files};
 
 /// The working directory, as programs see it.
 pub const WORKING_DIRECTORY: &str = "/trial/work";
@@ -35,7 +35,6 @@ pub struct Stage {
     pub(crate) folder: PathBuf,
     pub(crate) files: FileSystem,
     pub(crate) cpu: ProgramCpu,
-    pub(crate) images: Images,
     /// Asked while a process keeps its turn for long. If it says no, the machine is stopped as broken.
     pub keeps_waiting: Option<Box<dyn Fn() -> bool + Send + Sync>>,
     /// Tells other runs that the directory is in use.
@@ -74,7 +73,6 @@ impl Stage {
         let files = FileSystem::new(root.join("inodes"))?;
         let folder = root.join("folder");
         let stage = Stage {
-            images: Images::new(&root)?,
             root,
             folder,
             files,
@@ -184,7 +182,6 @@ impl Stage {
 impl Drop for Stage {
     fn drop(&mut self) {
         if self.owner == std::process::id() {
-            self.images.clear();
             let _ = fs::remove_dir_all(&self.root);
         }
     }

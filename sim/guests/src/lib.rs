@@ -16,7 +16,7 @@
 //! - `contacts`: the names and services that a program has used.
 //! - `hang`: a moment at which a program hangs.
 //! - `stall`: a stall of one of its threads.
-//! - `tuning`: what makes its start faster.
+//! - `tuning`: what Trial adds to its JVMs.
 //! - `unready`: a program that never gets ready.
 
 #[cfg(feature = "wire")]

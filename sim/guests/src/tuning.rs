@@ -1,12 +1,10 @@
-//! Whether Trial makes a program start faster, and what it has added to its JVMs.
+//! Whether Trial makes the JVMs of a program start faster, and what it has added to them.
 
 use serde::{Deserialize, Serialize};
 use trial_scenario::{Scenario, file::Program};
 
 /// The entry of `origin.build` that says whether the JVMs of a recorded run were tuned by default.
 pub const TUNES_JVM: &str = "tune_jvm";
-/// The entry that says whether its restarts and `verify` could come from start images.
-pub const START_IMAGES: &str = "start_images";
 
 /// What Trial has changed in the `java` commands of one program.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,17 +44,8 @@ impl JvmTuning {
 
 /// The default of `tune_jvm`. A run that was recorded without tuning keeps its commands, and so its trace.
 pub fn tunes_by_default(scenario: &Scenario) -> bool {
-    is_new_or_had(scenario, TUNES_JVM)
-}
-
-/// Whether the runs of a family have start images. A run that was recorded without them keeps its trace.
-pub fn has_start_images(scenario: &Scenario) -> bool {
-    is_new_or_had(scenario, START_IMAGES)
-}
-
-fn is_new_or_had(scenario: &Scenario, entry: &str) -> bool {
     let build = scenario.origin.as_ref().map(|it| &it.build).filter(|it| it.contains_key("binary"));
-    build.is_none_or(|it| it.get(entry).is_some_and(|it| it == "true"))
+    build.is_none_or(|it| it.get(TUNES_JVM).is_some_and(|it| it == "true"))
 }
 
 /// Whether the JVMs of a program are tuned.

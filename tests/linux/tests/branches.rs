@@ -7,8 +7,6 @@
 #[allow(dead_code, reason = "nothing runs natively here")]
 #[path = "linux/harness.rs"]
 mod harness;
-#[path = "branches/start_images.rs"]
-mod start_images;
 
 use std::{
     collections::BTreeMap,

@@ -199,8 +199,6 @@ enums! {
         10 Watch { description: u64, mask: u32 },
         /// Gives the number of free blocks.
         11 FreeBlocks,
-        /// `List` for Python's finder, which looks only for modules and packages.
-        12 ListModules,
 
         /// `mknod`, `mkdir` or `symlink`. Gives the inode.
         20 Make { mode: u32, target: Vec<u8> },
@@ -243,8 +241,6 @@ enums! {
         6 File { status: FileStatus, real: Vec<u8>, layer: Layer, has_changed: bool },
         7 Entries { entries: Vec<Dirent> },
         8 Shortcut { shortcut: Shortcut },
-        /// The request would be the first contact with the run. The process sends `Frozen`, and then asks again.
-        9 Contact,
     }
 
     /// Where the content of a file is.

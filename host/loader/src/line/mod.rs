@@ -277,8 +277,6 @@ enums! {
         14 Halted { why: Halt },
         /// A thread waits for the first of `Setup::streams`. `Rest` follows. No reply.
         15 AwaitsInput,
-        /// The process stands before its first contact with the run. It takes orders until its true first turn comes.
-        30 Frozen { is_python: bool },
 
         /// About files.
         10 OfFiles { message: FileMessage },

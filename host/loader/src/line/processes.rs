@@ -187,10 +187,6 @@ enums! {
         3 FutexWake { offset: u64 },
         /// The turn is only for this order.
         4 Ordered { order: Order },
-        /// Its monotonic clock is so far ahead of the machine's.
-        5 TimeNamespace { ahead: u64 },
-        /// In its first turn: it sends `Frozen` before its first contact with the run.
-        6 AwaitContact,
     }
 
     /// What only a process itself knows. A list has a new value, or is empty. The answer is the old value.

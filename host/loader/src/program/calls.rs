@@ -15,8 +15,6 @@ use crate::{
 pub const START: u64 = 10_000;
 /// The loader's own call for a thread that reads the clock in a loop.
 pub const SPIN: u64 = 10_001;
-/// The loader's own call before a reading of the wall clock that is the first contact with the run.
-pub const THAW: u64 = 10_002;
 
 #[allow(non_upper_case_globals, reason = "system calls have the names of the manual")]
 impl Process {
@@ -41,7 +39,7 @@ impl Process {
         let [a, b, c, ..] = arguments;
         match number {
             START => self.start(),
-            SPIN | THAW | sched_yield => Ok(0),
+            SPIN | sched_yield => Ok(0),
 
             // Threads and processes.
             futex => self.futex(arguments),

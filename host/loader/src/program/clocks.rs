@@ -11,7 +11,7 @@ use crate::{abi::threads::*, line::NEVER};
 
 pub const SECOND: u64 = 1_000_000_000;
 /// What the monotonic clock shows when the run begins. Programs take 0 for "never".
-const UPTIME: u64 = 1000 * SECOND;
+pub const UPTIME: u64 = 1000 * SECOND;
 /// Each reading of a clock since the last turning point takes this much longer than the one before. So a loop ends that
 /// waits for the clock, or that doubles its work until it takes a microsecond.
 const READING: u64 = 100;
@@ -69,8 +69,6 @@ pub struct Clock {
     pub now: u64,
     pub turn_began: u64,
     wall_offset: u64,
-    /// The offset of the monotonic clock in the process's time namespace.
-    pub ahead: u64,
     /// The wall clock at the start of the machine's first process.
     pub wall_at_start: u64,
     /// What the process has spent while it did not wait. This is its CPU time.
@@ -90,16 +88,6 @@ impl Clock {
         jump
     }
 
-    /// Lets the time pass that a clock has counted from zero.
-    pub fn add(&mut self, other: &Clock) {
-        (self.now, self.spent, self.readings) = (self.now + other.now, other.spent, other.readings);
-    }
-
-    /// What the monotonic clock shows at a time of the simulator.
-    pub fn uptime_at(&self, time: u64) -> u64 {
-        UPTIME + self.ahead + time
-    }
-
     /// Lets the time of a turning point pass.
     pub fn pass(&mut self, nanoseconds: u64) {
         self.now += nanoseconds;
@@ -112,7 +100,7 @@ impl Clock {
     }
 
     fn shows(&self, is_wall: bool) -> u64 {
-        if is_wall { self.wall() } else { self.uptime_at(self.now) }
+        if is_wall { self.wall() } else { UPTIME + self.now }
     }
 
     /// What the program reads from the wall clock, or from the monotonic one.
@@ -142,23 +130,6 @@ pub enum ClockKind {
     ProcessTime,
     /// With the id of the thread.
     ThreadTime(i32),
-}
-
-/// The ways to read the wall clock. `time` is coarse.
-#[derive(Clone, Copy)]
-pub enum WallReading {
-    Coarse,
-    Precise,
-}
-
-impl WallReading {
-    pub fn of_clock(clock: i32) -> Option<WallReading> {
-        match clock {
-            CLOCK_REALTIME_COARSE => Some(WallReading::Coarse),
-            CLOCK_REALTIME | CLOCK_REALTIME_ALARM | CLOCK_TAI => Some(WallReading::Precise),
-            _ => None,
-        }
-    }
 }
 
 impl Process {
@@ -254,25 +225,22 @@ pub fn result_of(answer: Answer) -> i64 {
 }
 
 /// A reading through the vDSO, on the program's own stack.
-fn quick(reading: Option<WallReading>, read: impl FnOnce(&mut Process) -> Answer) -> i64 {
+fn quick(read: impl FnOnce(&mut Process) -> Answer) -> i64 {
     if with_process(|process| process.clock.is_polled()) {
         vdso::trap(calls::SPIN);
-    }
-    if with_process(|process| process.is_contact(reading)) {
-        vdso::trap(calls::THAW);
     }
     result_of(with_process(read))
 }
 
 pub extern "C" fn quick_clock_gettime(clock: i32, to: UserPtr<Timespec>) -> i64 {
-    quick(WallReading::of_clock(clock), |process| process.clock_gettime(clock, to))
+    quick(|process| process.clock_gettime(clock, to))
 }
 
 pub extern "C" fn quick_gettimeofday(to: UserPtr<Timeval>, zone: UserPtr<[i32; 2]>) -> i64 {
-    quick(Some(WallReading::Precise), |process| process.gettimeofday(to, zone))
+    quick(|process| process.gettimeofday(to, zone))
 }
 
 #[cfg(target_arch = "x86_64")]
 pub extern "C" fn quick_time(to: UserPtr<u64>) -> i64 {
-    quick(Some(WallReading::Coarse), |process| process.time(to))
+    quick(|process| process.time(to))
 }

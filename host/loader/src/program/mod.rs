@@ -22,7 +22,6 @@
 //! - `clocks`, `vdso`: time.
 //! - `inspection`, `copy`: what a debugger sees, and the fork in which a runtime tells its stacks.
 //! - `branching`: the fork that goes on in a branch of the run.
-//! - `start_image`: a start until its first contact with the run.
 //! - `tracing`: breakpoints and single steps.
 //! - `files/`, `io/`, `process/`: all other calls.
 
@@ -58,7 +57,6 @@ mod vdso;
 mod inspection;
 mod copy;
 mod branching;
-mod start_image;
 mod tracing;
 mod files;
 mod io;
@@ -110,8 +108,6 @@ struct Process {
     auxiliary: Vec<[u64; 2]>,
     /// Set if the process is a copy.
     visit: Option<copy::Visit>,
-    /// Set while the process could be a start image.
-    before_contact: Option<start_image::BeforeContact>,
 }
 
 /// A stream of random numbers: SplitMix64.

@@ -145,7 +145,6 @@ impl Process {
 
     /// Gives the turn to the simulator until `until`, or until it has news.
     pub fn rest(&mut self, until: u64) {
-        let until = until.saturating_add(self.make_contact());
         if super::process::limits::may_exceed_memory() {
             self.end_if_too_large();
         }
@@ -170,22 +169,9 @@ impl Process {
 
     /// Sends all messages and this one, and waits for an empty turn.
     pub fn take_orders_after(&mut self, message: Message) {
-        self.await_turn_after(message);
-    }
-
-    /// The same for a turn that has content.
-    pub fn await_turn_after(&mut self, message: Message) -> Turn {
         self.line.note(message);
         self.line.flush(None);
-        self.receive_turn()
-    }
-
-    /// Goes on as if the current turn, which began at time zero, had been this one.
-    pub fn continue_turn(&mut self, turn: Turn) {
-        let (is_due, so_far) = (self.line.is_due, core::mem::take(&mut self.clock));
-        self.begin_turn(turn);
-        self.clock.add(&so_far);
-        (self.line.is_due, self.line.has_sent_in_turn) = (is_due, true);
+        self.receive_turn();
     }
 
     fn receive_turn(&mut self) -> Turn {
@@ -224,7 +210,6 @@ impl Process {
         if self.line.is_mute {
             end();
         }
-        self.make_contact();
         self.show_call(true);
         self.release_robust_futexes();
         self.before_exit();

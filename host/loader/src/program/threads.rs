@@ -102,13 +102,6 @@ impl Scheduler {
     pub fn draw(&mut self, below: u64) -> u64 {
         self.order.next() % below
     }
-
-    /// Makes the draws of a turning point in a process with one thread.
-    pub fn pass_turning_point_alone(&mut self) {
-        if self.draw(self.patience) == 0 {
-            self.draw(1);
-        }
-    }
 }
 
 impl Process {
@@ -123,7 +116,6 @@ impl Process {
     /// Carries out the call of the current thread. Afterwards the current thread, perhaps another one, can go on.
     pub fn carry_out_call(&mut self) {
         let (number, arguments) = self.thread().context.call();
-        self.thaw_before_call(number, arguments);
         let kind = match self.changes_file(number, arguments) {
             true => CallKind::ChangesFile,
             false if self.is_turning_point(number, arguments) => CallKind::TurningPoint,

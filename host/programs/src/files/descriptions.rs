@@ -59,10 +59,6 @@ impl Descriptions {
         others.map(|it| it.1.inode).collect()
     }
 
-    pub fn has_sleepers(&self) -> bool {
-        !self.sleepers.is_empty()
-    }
-
     pub fn is_open(&self, inode: u64) -> bool {
         self.of(inode).next().is_some()
     }

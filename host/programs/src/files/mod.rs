@@ -11,7 +11,6 @@
 //! - `upper`: the real files of the run.
 //! - `sought`: the real paths that a run has looked for.
 //! - `requests`: which function carries out which request.
-//! - `contact`: which requests end the part of a start that can be frozen.
 //! - `names`, `attributes`, `contents`: the calls that change files.
 //! - `descriptions`, `inotify`: open files with their locks, and watches.
 //! - `journal`, `dirty`: what a power loss takes back.
@@ -27,7 +26,6 @@ mod relocation;
 mod upper;
 mod sought;
 mod requests;
-mod contact;
 mod names;
 mod attributes;
 mod contents;

@@ -100,7 +100,7 @@ impl FileSystem {
                 let suffix: &[u8] = if self.inode(inode?).status.links == 0 { b" (deleted)" } else { b"" };
                 Ok(bytes([&self.path_of(inode?), suffix].concat()))
             }
-            List | ListModules => {
+            List => {
                 self.note_sought(inode?, b"*");
                 Ok(FileOutcome::Entries { entries: self.list(inode?)? })
             }

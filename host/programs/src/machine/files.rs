@@ -26,7 +26,7 @@ pub(super) struct MachineFiles {
     /// Whether the inodes agree with the real directories.
     pub has_adopted: bool,
     /// Its clocks when it last ran.
-    pub now: u64,
+    now: u64,
     wall_offset: u64,
 }
 
@@ -70,9 +70,6 @@ impl Machine {
         message: FileMessage,
     ) -> io::Result<()> {
         let (id, done) = (turn.process, |()| FileOutcome::Done);
-        if self.starts.running.is_some() {
-            return self.handle_files_before_contact(stage, id, message);
-        }
         self.files.now = message.now;
         let files = self.files_of(stage, id);
         files.note_real_id(self.process(id).real_id());

@@ -7,7 +7,6 @@ mod ipc;
 mod memory;
 pub mod cpu;
 mod branching;
-pub mod start_image;
 pub mod debugger;
 pub mod command;
 pub mod exec;
@@ -72,9 +71,6 @@ pub struct Machine {
     pub cpus: u32,
     /// Changes the arguments of a program that its processes execute. Set it before the first start.
     pub rewriter: Option<Box<dyn rewriting::Rewriter>>,
-    /// What its next start has in common with those of other runs.
-    pub start_image: Option<start_image::StartImage>,
-    starts: start_image::Starts,
     tracer: Option<Tracer>,
     debugging: debugger::Debugging,
     command: Option<command::UserCommand>,
@@ -127,8 +123,6 @@ impl Machine {
             reports: Vec::new(),
             cpus: 1,
             rewriter: None,
-            start_image: None,
-            starts: Default::default(),
             tracer: None,
             debugging: Default::default(),
             command: None,
@@ -164,7 +158,6 @@ impl Machine {
             self.debugging.prepare(stage, &mut setup)?;
             (setup.cpus, setup.traces_calls) = (self.cpus, self.tracer.is_some());
             setup.rewritten_program = self.rewritten_program();
-            self.prepare_start_image(stage, &setup);
             setup.process_one = if self.container.is_process_one { self.first } else { 0 };
             let mut process = Process::start()?;
             process.send(&setup)?;
@@ -271,11 +264,7 @@ impl Machine {
             sockets: self.sockets.news_for(id),
             files: self.begin_file_turn(stage, now, wall_offset),
         };
-        let give_turn = match self.execs.has(id) {
-            true => Self::give_turn_to_exec,
-            false if self.awaits_start_image(id) => Self::give_first_turn,
-            false => Self::give_turn,
-        };
+        let give_turn = if self.execs.has(id) { Self::give_turn_to_exec } else { Self::give_turn };
         if let Err(trouble) = give_turn(self, stage, &turn) {
             self.stop(stage);
             self.reports.push(Report::Broken(trouble));
@@ -300,12 +289,7 @@ impl Machine {
         self.process(id).begin_turn();
         self.process(id).send(turn)?;
         loop {
-            let mut message = self.process(id).receive(stage.keeps_waiting.as_deref())?;
-            if let Some(start) = &mut self.starts.running {
-                start.note(&mut message);
-            }
-            match message {
-                Message::Frozen { .. } => return Ok(()),
+            match self.process(id).receive(stage.keeps_waiting.as_deref())? {
                 Message::Rest { now, until, touched } => {
                     (self.busy_until, self.member(id).due) = (self.busy_until.max(now), until);
                     self.processes

@@ -185,14 +185,7 @@ impl Machine {
     /// Adds a process that runs a command. It leads a group, like a job of a shell, and starts at its first turn.
     pub(super) fn add_leader(&mut self, process: Process) -> i32 {
         let row = ProcessRow { parent: INIT, session: INIT, exit_signal: SIGCHLD, ..ProcessRow::default() };
-        let id = self.add(
-            process,
-            ProcessRow { group: self.last_id + 1, started: NEVER, ..row },
-            Family::default(),
-        );
-        let ahead = self.starts.clock_ahead;
-        self.member(id).notices.push(Notice::TimeNamespace { ahead });
-        id
+        self.add(process, ProcessRow { group: self.last_id + 1, started: NEVER, ..row }, Family::default())
     }
 
     fn add(&mut self, process: Process, row: ProcessRow, family: Family) -> i32 {

@@ -28,8 +28,6 @@ use crate::process::Process;
 
 /// In a branch, the line to the trunk's thread. It carries the id of a new process, or the negated id of a killed one.
 static REAPER: Mutex<Option<UnixStream>> = Mutex::new(None);
-/// Added to the id of a process that outlives the branch. No id has this bit.
-const DISOWNED: i32 = 1 << 30;
 static DEPTH: AtomicU32 = AtomicU32::new(0);
 
 /// That of the real kernel, and so of all programs.
@@ -50,11 +48,6 @@ fn reaper() -> Option<MutexGuard<'static, Option<UnixStream>>> {
 
 pub fn note_start(id: Pid) {
     tell_reaper(id.as_raw_pid());
-}
-
-/// The process does not end with the branch. It becomes a child of a trunk.
-pub fn note_disowned(id: Pid) {
-    tell_reaper(id.as_raw_pid() + DISOWNED);
 }
 
 /// Returns when a killed process is gone, even if it is a child of the trunk.
@@ -117,10 +110,6 @@ fn serve(branch: Pid, mut line: UnixStream, mut living: BTreeSet<i32>) -> Durati
     };
     while line.read_exact(&mut number).is_ok() {
         match i32::from_ne_bytes(number) {
-            id @ DISOWNED.. => {
-                living.remove(&(id - DISOWNED));
-                tell_reaper(id);
-            }
             id @ 0.. => {
                 living.insert(id);
                 tell_reaper(id);

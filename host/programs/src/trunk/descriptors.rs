@@ -159,13 +159,6 @@ impl Descriptions {
         self.all.iter().filter(|it| it.kind == Kind::File).filter(has_no_name).map(|it| it.path.as_path())
     }
 
-    pub fn has_memfd_with_content(&self) -> bool {
-        let is_memfd = |it: &Description| {
-            it.path.read_link().is_ok_and(|it| it.to_string_lossy().starts_with("/memfd:"))
-        };
-        self.all.iter().any(|it| it.metadata.len() > 0 && is_memfd(it))
-    }
-
     /// Forks the processes. The copies get new descriptions, and take over the record locks.
     pub fn fork(&self, guests: &mut [Guest]) -> io::Result<(Vec<Guest>, Replacements)> {
         let mut replaced = vec![Vec::new(); guests.len()];

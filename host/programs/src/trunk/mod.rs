@@ -8,7 +8,6 @@
 //! - `orders`: what a process does for the simulator.
 //! - `descriptors`, `fdinfo`, `epolls`: open file descriptions and record locks.
 //! - `backup`, `directory`, `memory`: the bytes and names that are restored.
-//! - `images`: frozen starts, which branches pass on to each other.
 
 pub(crate) mod children;
 mod orders;
@@ -18,7 +17,6 @@ mod epolls;
 mod backup;
 mod directory;
 mod memory;
-pub(crate) mod images;
 
 use std::{io, os::unix::net::UnixStream, sync::Mutex, time::Duration};
 

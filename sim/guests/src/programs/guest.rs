@@ -13,7 +13,7 @@ use trial_model::{
     time::{Instant, Now},
     units::NodeId,
 };
-use trial_programs::{Exit, Launch, Machine, Refusal, Report, Stage, StartImage, Trouble};
+use trial_programs::{Exit, Launch, Machine, Refusal, Report, Stage, Trouble};
 use trial_scenario::{
     Scenario,
     family::branch_time,
@@ -36,7 +36,7 @@ use super::{
     recovery::{CrashLoop, Health, UsedTopics},
     restarts::Restarts,
 };
-use crate::{hang::HangSymptom, tuning::has_start_images, visit::ClockShift};
+use crate::{hang::HangSymptom, visit::ClockShift};
 
 /// The memory of a container with a limit is counted so long after a turn.
 const COUNT_MEMORY_AFTER: Duration = Duration::from_millis(500);
@@ -52,8 +52,6 @@ pub struct Guest {
     pub machine: Machine,
     launch: Launch,
     seed: u64,
-    /// The seed that the run has in common with its family, if that has start images.
-    trunk_seed: Option<u64>,
     lives: u64,
     pub connections: Connections,
     pub placeholders: Vec<(String, String)>,
@@ -166,7 +164,6 @@ impl Guest {
             machine,
             launch,
             seed,
-            trunk_seed: (branch_time(seed).is_some() && has_start_images(scenario)).then_some(seed),
             lives: 0,
             connections,
             placeholders: [secrets, placeholders.into()].concat(),
@@ -419,12 +416,7 @@ impl Guest {
         if self.starts_at.take_if(|at| local >= *at).is_some() {
             (self.lives, self.started) = (self.lives + 1, local);
             self.broken = BrokenConnections::default();
-            let (life, name) = (self.lives, format!("{}/life/{}", self.launch.name, self.lives));
-            let of_life = |seed| Rng::named(seed, &name).next_u64();
-            let seed = of_life(self.seed);
-            // Before the branch time, the trunk starts the program for the whole family.
-            let shared = self.trunk_seed.filter(|it| *it != self.seed);
-            self.machine.start_image = shared.map(|it| StartImage { seed: of_life(it), life });
+            let seed = Rng::named(self.seed, &format!("{}/life/{}", self.launch.name, self.lives)).next_u64();
             if let Some(password) = self.connections.keys.as_ref().map(Keys::password) {
                 let launch = self.machine.launch_mut();
                 launch.clone_from(&self.launch);

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, env, fs, path::Path};
 
-use trial_sim::guests::tuning::{START_IMAGES, TUNES_JVM, has_start_images, tunes_by_default};
+use trial_sim::guests::tuning::{TUNES_JVM, tunes_by_default};
 
 use crate::{scenario::Scenario, shown::ShowPath};
 
@@ -64,7 +64,6 @@ pub fn entries(scenario: &Scenario) -> BTreeMap<String, String> {
     }
     let defaults = [
         ("nemesis", scenario.nemesis_version().to_string()),
-        (START_IMAGES, has_start_images(scenario).to_string()),
         (TUNES_JVM, tunes_by_default(scenario).to_string()),
     ];
     let all = [

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     abi::{errno::*, files::*},
-    line::{Dirent, FileOutcome, inode_below},
+    line::{Dirent, FileAction, FileOutcome, inode_below},
     program::{
         Process,
         kernel::{Answer, syscall},
@@ -54,7 +54,7 @@ impl Process {
     }
 
     fn entries_of(&mut self, descriptor: i32) -> Result<Vec<Dirent>, Stop> {
-        let (path, names) = match self.reach(Target::Descriptor(descriptor), &self.listing_action())? {
+        let (path, names) = match self.reach(Target::Descriptor(descriptor), &FileAction::List)? {
             Reached::Done(FileOutcome::Entries { entries }) => return Ok(entries),
             Reached::MadeUp(path, ProcEntry::Directory(names)) => (path, names),
             _ => return Err(ENOTDIR),

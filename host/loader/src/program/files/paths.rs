@@ -186,7 +186,6 @@ impl Process {
     }
 
     pub(super) fn made_up_entry(&mut self, path: &[u8]) -> Result<ProcEntry, Stop> {
-        self.thaw_before_entry(path);
         match path {
             b"/dev/pts" => Ok(ProcEntry::Directory(Vec::new())),
             _ => self.proc_entry(path),

@@ -64,15 +64,10 @@ impl Process {
             FileRequest::At { action: Access { .. } | Path | ReadLink | Shortcut, .. } => {}
             _ => self.files.next_version(),
         }
-        let repeated = self.before_contact.is_some().then(|| request.clone());
         let reply = self
             .line
             .reply_to(FileMessage { now: self.clock.now, is_question: true, request }, descriptor)?;
         let FileReply { news, outcome } = Field::read(&mut &reply.data[..]).ok_or(EIO)?;
-        if let (FileOutcome::Contact, Some(request)) = (&outcome, repeated) {
-            self.make_contact();
-            return self.ask_files_with(request, descriptor);
-        }
         self.take_file_news(news);
         self.files.statuses.extend(key.map(|at| (at, outcome.clone())));
         result(outcome)

@@ -117,10 +117,6 @@ impl Process {
             .ok()
             .and_then(|it| it.strip_prefix("/proc/")?.split('/').next()?.parse().ok());
         let Some(id) = id else { return status };
-        if self.before_contact.is_some() && id == self.id {
-            let Credentials { user, group, .. } = self.credentials;
-            return FileStatus { owner: user.effective, group: group.effective, ..status };
-        }
         // A machine without an image has one user.
         let row = (self.setup.credentials != Credentials::default()).then(|| self.row(id).ok()).flatten();
         let it = row.unwrap_or_default().credentials;

@@ -161,11 +161,6 @@ impl Process {
         self.files.open.get(&descriptor).is_some_and(|it| !it.has(O_PATH))
     }
 
-    /// Whether it is known to be a regular file of the simulator.
-    pub fn is_regular_file(&self, descriptor: i32) -> bool {
-        self.files.open.get(&descriptor).is_some_and(|it| it.origin == Origin::Inode && it.kind() == S_IFREG)
-    }
-
     /// `F_GETFL`, but `EBADF` for `O_PATH`.
     pub fn status_flags(&mut self, descriptor: i32) -> Answer {
         let real = status_flags(descriptor)?;

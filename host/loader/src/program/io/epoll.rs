@@ -59,13 +59,6 @@ impl Epolls {
 impl Process {
     pub fn epoll_create(&mut self, flags: u64) -> Answer {
         let descriptor = syscall!(epoll_create1, flags)?;
-        let Some(it) = &mut self.before_contact else { return self.announce_epoll(descriptor) };
-        it.epoll = Some(descriptor as i32);
-        Ok(self.descriptors.set(descriptor, Kind::Plain))
-    }
-
-    /// Gives a real epoll its id in the simulator.
-    pub fn announce_epoll(&mut self, descriptor: u64) -> Answer {
         let id = self.socket_call(0, SocketCall::CreateEpoll, None)?.result as u64;
         self.descriptors.epolls.0.insert(id, Epoll::default());
         Ok(self.descriptors.set(descriptor, Kind::Epoll(id)))

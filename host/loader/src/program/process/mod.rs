@@ -30,7 +30,7 @@ use self::timers::TimerId;
 use super::{Process, clocks::Timespec, clones::CloneArgs, kernel::Answer, threads::SLICE, user::UserPtr};
 use crate::{
     abi::{errno::*, files::AT_FDCWD, nr, process::*, threads::CLONE_VM},
-    line::{Field, INIT, IpcKind, ProcessMessage},
+    line::{Field, IpcKind, ProcessMessage},
 };
 
 const SIGSET_SIZE: u64 = size_of::<u64>() as u64;
@@ -64,7 +64,6 @@ impl Process {
             wait4 => self.wait4(first, b.into(), c as u32, d.into()),
             waitid => self.waitid(first, second, c.into(), d as u32, e.into()),
             getpid => Ok(self.id as u64),
-            getppid if self.before_contact.is_some() => Ok(INIT as u64),
             getppid => Ok(self.row(0)?.parent as u64),
             getpgrp => Ok(self.row(0)?.group as u64),
             getpgid => Ok(self.row(first)?.group as u64),

@@ -19,8 +19,6 @@ impl Process {
             match notice {
                 Notice::Timer { id, due, interval } => self.timers.update(id, due, interval),
                 Notice::Reseed { seed } => self.seed(seed),
-                Notice::TimeNamespace { ahead } => self.clock.ahead = ahead,
-                Notice::AwaitContact => self.await_contact(),
                 Notice::Ended { process } => {
                     let pidfds = self.descriptors.all().filter(|it| it.1 == Kind::Pidfd(process));
                     pidfds.for_each(|(descriptor, _)| counters::add(descriptor, 1));

@@ -15,7 +15,7 @@ use crate::{
     line::{NEVER, ProcessMessage, Signal},
     program::{
         Process,
-        clocks::{ClockKind, SECOND, Timespec, Timeval},
+        clocks::{ClockKind, SECOND, Timespec, Timeval, UPTIME},
         io::descriptors::Kind,
         kernel::Answer,
         user::UserPtr,
@@ -203,7 +203,7 @@ impl Process {
         let shown = match timer.clock {
             _ if !is_absolute => 0,
             ClockKind::Wall => self.clock.wall(),
-            ClockKind::Monotonic => self.clock.uptime_at(now),
+            ClockKind::Monotonic => UPTIME + now,
             _ => now,
         };
         (timer.follows_wall_clock, timer.overrun) = (is_absolute && timer.clock == ClockKind::Wall, 0);

@@ -124,8 +124,8 @@ impl<'a> Shrinker<'a> {
         !self.original.plant.is_empty() && self.facts(&twin).is_none_or(|it| !self.has_identity(&it))
     }
 
-    /// Runs `passes` without the twins of their candidates, and then those of the result, whatever the limits are. If the
-    /// result fails for another reason, `passes` runs again with all twins.
+    /// Runs `passes`, and checks only their result against its twins: the same scenario without faults or planted bugs. That
+    /// check ignores the limits. If the result fails for another reason, `passes` runs again and checks each candidate.
     pub fn with_twins_at_end(
         &mut self,
         now: &mut Scenario,

@@ -9,7 +9,7 @@ use crate::{
     program::{
         Process,
         arch::cpuinfo,
-        clocks::SECOND,
+        clocks::{SECOND, UPTIME},
         process::{
             decoded,
             identity::{FREE_MEMORY, RELEASE, TOTAL_MEMORY, VERSION},
@@ -72,7 +72,7 @@ impl Process {
     }
 
     pub(super) fn system_file(&mut self, name: &str) -> Found {
-        let (cpus, uptime) = (self.setup.cpus, self.clock.uptime_at(self.clock.now));
+        let (cpus, uptime) = (self.setup.cpus, UPTIME + self.clock.now);
         let zeros =
             |names: &str, rest: &str| names.split(' ').flat_map(|name| [name, rest]).collect::<String>();
         file(match name {

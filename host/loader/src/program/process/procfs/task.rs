@@ -17,6 +17,7 @@ use crate::{
     line::{INIT, ProcessRow},
     program::{
         Process,
+        clocks::UPTIME,
         io::descriptors::Kind,
         kernel::syscall,
         process::{
@@ -301,13 +302,7 @@ impl Task<'_> {
         let (nice, policy) = (scheduling.nice as u64, (scheduling.policy & !SCHED_RESET_ON_FORK) as u64);
         let numbers: [&[u64]; 7] = [
             &[0, 0, 0, 0, 0, self.time / TICK, 0, process.family.children.time / TICK, 0],
-            &[
-                PRIO_MAX as u64 + nice,
-                nice,
-                process.threads.len() as u64,
-                0,
-                process.clock.uptime_at(row.started) / TICK,
-            ],
+            &[PRIO_MAX as u64 + nice, nice, process.threads.len() as u64, 0, (UPTIME + row.started) / TICK],
             &[
                 all.size(|_| true),
                 all.resident() / page_size(),
