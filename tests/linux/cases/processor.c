@@ -32,6 +32,19 @@ PROGRAM(without_dispatch) { run_without(SYS_prctl, PR_SET_SYSCALL_USER_DISPATCH)
 /* As on a processor that cannot trap `cpuid`. */
 PROGRAM(without_cpuid_fault) { run_without(SYS_arch_prctl, ARCH_SET_CPUID); }
 
+/* Jitter entropy calls a step stuck if it equals the step before. It rejects a counter of which 90 % are. */
+CASE(cycle_counter_rises_with_jitter) {
+  unsigned long long last = __builtin_ia32_rdtsc(), step = 0;
+  int stuck = 0, falls = 0;
+  for (int i = 0; i < 400; i++) {
+    for (volatile int work = 0; work < 1000; work++) {}
+    unsigned long long now = __builtin_ia32_rdtsc();
+    stuck += now - last == step, falls += now <= last;
+    step = now - last, last = now;
+  }
+  SHOW(falls), SHOW(stuck < 360);
+}
+
 /* Prints four values of C++'s `std::random_device` for each token. */
 PROGRAM(random_device) {
   void *library = dlopen("libstdc++.so.6", RTLD_NOW);

@@ -517,7 +517,7 @@ impl Process {
         let instruction: u32 = UserPtr::new(self.thread().context.address()).read().unwrap_or(0);
         let value = match instruction & !31 {
             MRS_CNTFRQ => SECOND,
-            MRS_CNTVCT | MRS_CNTVCTSS => self.read_clock(false),
+            MRS_CNTVCT | MRS_CNTVCTSS => self.read_cycle_counter(),
             _ => return false,
         };
         let registers = &mut self.thread().context.registers;

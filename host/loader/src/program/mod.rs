@@ -19,7 +19,7 @@
 //! - `compilers`: the threads of a JIT compiler go first.
 //! - `spins`, `go_loops`: loops that wait without a call.
 //! - `stalls`: a thread stands while the others go on.
-//! - `clocks`, `vdso`: time.
+//! - `clocks`, `vdso`, `cycle_counter`: time.
 //! - `inspection`, `copy`: what a debugger sees, and the fork in which a runtime tells its stacks.
 //! - `branching`: the fork that goes on in a branch of the run.
 //! - `tracing`: breakpoints and single steps.
@@ -48,6 +48,7 @@ mod threads;
 mod progress;
 mod compilers;
 mod clones;
+mod cycle_counter;
 mod futexes;
 mod spins;
 mod go_loops;

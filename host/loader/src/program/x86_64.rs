@@ -519,7 +519,7 @@ impl Process {
             }
             _ => return false,
         };
-        let now = self.read_clock(false);
+        let now = self.read_cycle_counter();
         let registers = &mut self.thread().context.registers;
         (registers[RAX], registers[RDX]) = (now & 0xffff_ffff, now >> 32);
         registers[RIP] += length;
