@@ -31,6 +31,8 @@ class Project:
     folder: Path
     # No test may reach a container engine.
     env: dict[str, str] = field(default_factory=lambda: {"TRIAL_IMAGE_TOOL": "none"})
+    # The most seconds that a command may take.
+    limit: int | None = None
 
     def write(self, services: str, files: dict[str, str] | None = None, start: str = KAFKA) -> Project:
         for name, text in {"compose.yaml": start + services, **(files or {})}.items():
@@ -41,8 +43,9 @@ class Project:
     def trial(self, *words: str, code: int = 0) -> str:
         """The output, with single spaces."""
         typed = [os.environ["TRIAL"], "--no-ci", *words]
+        env = os.environ | self.env
         ended = subprocess.run(
-            typed, cwd=self.folder, env=os.environ | self.env, capture_output=True, text=True, check=False
+            typed, cwd=self.folder, env=env, capture_output=True, text=True, check=False, timeout=self.limit
         )
         assert ended.returncode == code, ended.stdout + ended.stderr
         return " ".join((ended.stdout + ended.stderr).split())

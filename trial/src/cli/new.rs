@@ -475,7 +475,13 @@ fn write_new(file: &Path, text: &str) -> Result<(), String> {
         std::fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700))
             .map_err(failed)?;
     }
-    let mut new = OpenOptions::new().write(true).create_new(true).open(file).map_err(failed)?;
+    let mut options = OpenOptions::new();
+    // A recipe is also mounted as the commands of its image.
+    #[cfg(unix)]
+    if text.starts_with("#!") && !is_secret(file) {
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o777);
+    }
+    let mut new = options.write(true).create_new(true).open(file).map_err(failed)?;
     new.write_all(text.as_bytes()).map_err(|error| {
         // Do not leave an incomplete scenario.
         let _ = std::fs::remove_file(file);

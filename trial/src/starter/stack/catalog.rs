@@ -26,7 +26,7 @@ const NEEDLESS: [(&str, &str); 3] = [
 ];
 const REGISTRIES: &str = "*schema-registry karapace*";
 /// Images that add only a language or common tools to a command.
-const RUNTIMES: &str = "alpine busybox debian ubuntu bash curl kcat kafkacat python pypy uv node bun deno golang ruby php perl rust \
+const RUNTIMES: &str = "alpine busybox debian ubuntu bash kcat kafkacat python pypy uv node bun deno golang ruby php perl rust \
                         elixir *jdk* *jre* eclipse-temurin amazoncorretto maven gradle dotnet/*";
 /// Words in the name of a service or an image that runs once.
 const JOBS: &str = "init setup seed seeder migrat* flyway liquibase dbmate goose alembic";
@@ -55,7 +55,7 @@ impl<'a> ImageName<'a> {
         ImageName { owner: parts.next().unwrap_or_default(), name, major }
     }
 
-    fn is_among(&self, patterns: &str) -> bool {
+    pub fn is_among(&self, patterns: &str) -> bool {
         let whole = format!("{}/{}", self.owner, self.name);
         patterns.split(' ').any(|it| fits(it, if it.contains('/') { &whole } else { self.name }))
     }

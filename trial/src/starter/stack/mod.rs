@@ -3,6 +3,7 @@
 //! - `options`: what the user asks for.
 //! - `member`: what a service has become.
 //! - `services`: decides that, with `catalog`, `recipes` and `local`.
+//! - `other_servers`: what to type for a well-known server without a recipe.
 //! - `volumes`, `readiness`: the volumes of a program, and when it starts.
 //! - `supervision`: how it is stopped and restarted.
 //! - `traffic`: the load and `verify`.
@@ -17,6 +18,7 @@ mod member;
 mod services;
 mod catalog;
 mod recipes;
+mod other_servers;
 mod local;
 mod volumes;
 mod readiness;

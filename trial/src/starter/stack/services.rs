@@ -14,6 +14,7 @@ use super::{
     catalog::ImageName,
     local::{Layout, is_installed},
     member::{Member, MemberKind, Probe, given},
+    other_servers::other_server,
     readiness,
     recipes::{self, Recipe},
     volumes::with_secret_files,
@@ -78,7 +79,8 @@ impl Stack<'_> {
             Some(became) if typed.is_none() => Member::absent(name, became),
             _ if typed.is_none() && ImageName::of(base_of(service)).is_registry() => self.registry(service),
             _ => self.program_of(service, typed).unwrap_or_else(|why| {
-                Member::absent(name, format!("left out: {why}. Give a command by `--run {name}=COMMAND`"))
+                let became = format!("left out: {why}. Give a command by `--run {name}=COMMAND`");
+                Member { needs: Vec::from_iter(other_server(service)), ..Member::absent(name, became) }
             }),
         };
         let is_further = |it: &&String| *it != name && *it != "localhost" && is_host_name(it);
@@ -119,7 +121,7 @@ impl Stack<'_> {
         let mut member = Member::new(&service.name, MemberKind::Program, "");
         let words = words_in(service);
         let recipe = Recipe::of(base_of(service));
-        let server = recipe.filter(|it| it.command("", &words).is_some());
+        let server = recipe.filter(|it| it.starts_server(service));
         let mut images = service.images.iter().filter(|_| typed.is_none() && !self.options.no_images);
         let image = images.find_map(|it| Some((it, trial_image::inspect(it, &self.folder.root).ok()?)));
         member.env = service
@@ -131,7 +133,7 @@ impl Stack<'_> {
         member.env.extend(service.environment.clone());
         member.env.retain(|name, _| image.is_some() || !OF_IMAGES.contains(&name.as_str()));
         member.is_on_host = service.has_host_network;
-        if let Some(recipe) = server {
+        if let Some(recipe) = server.filter(|it| !it.data.is_empty()) {
             let renamed = recipe.of_bitnami.iter().filter(|_| base_of(service).contains("bitnami"));
             let value = |name| recipes::value_of(name, &[], &service.environment);
             member.env.extend(renamed.filter_map(|(from, to)| Some(((*to).into(), value(from)?))));
@@ -142,10 +144,10 @@ impl Stack<'_> {
                 self.notes
                     .push(format!("{}: without `{setting}`, a crash loses its recent changes", service.name));
             }
-            member.probe = Probe::Port(recipe.port(&words, &member.env));
+            member.probe = recipe.probe(&words, &member.env);
             member.database = Some((recipe, recipe.login(&words, &with_secret_files(service, &member.env))));
         }
-        match (image, server) {
+        match (image, recipe.filter(|it| it.can_run(service))) {
             (Some((name, config)), _) => self.take_image(service, name, config, &mut member),
             (None, Some(recipe)) if typed.is_none() => self.take_recipe(service, recipe, &mut member),
             (None, _) => self.take_local(service, typed, &mut member)?,
@@ -180,40 +182,6 @@ impl Stack<'_> {
         self.choose_probe(service, &service.health.or(&of_image), &config.exposed_ports, None, member);
         member.stop_signal = Some(config.stop_signal).filter(|it| !it.is_empty());
         member.of_image = (config.entrypoint, config.cmd);
-    }
-
-    fn take_recipe(&mut self, service: &ComposeService, recipe: &Recipe, member: &mut Member) {
-        let (base, (file, text)) = (base_of(service), recipe.script);
-        let script = self.add_file(file, text);
-        member.became = format!("your local {} in place of {base}", recipe.title);
-        member.run = recipe.command(&script, &words_in(service)).unwrap_or_default();
-        let image = ImageName::of(base);
-        let facts = [("IMAGE_NAME", image.name), ("IMAGE_VERSION", image.major)].into_iter();
-        member.env.extend(
-            facts.filter(|it| text.contains(it.0) && !it.1.is_empty()).map(|it| (it.0.into(), it.1.into())),
-        );
-        if let (Probe::Port(port), true) = (&member.probe, text.contains("--is-ready")) {
-            member.probe = Probe::Run(vec!["bash".into(), script, "--is-ready".into(), port.to_string()]);
-        }
-        // The health check of a replica set often initiates it.
-        if let Some(test) = service.health.test.as_ref().filter(|it| it.concat().contains("rs.initiate")) {
-            member.probe = Probe::Run(test.clone());
-        }
-        let built = service.dockerfile.clone().unwrap_or_default();
-        member.patience = readiness::attempts(&service.health.or(&built.health), false);
-        member.stop_signal = built.stop_signal.or(recipe.stop_signal.map(String::from));
-        let volumes = self.volumes(service, member, None);
-        if !recipe.is_installed() {
-            member
-                .needs
-                .push(format!("`{}`. Install {}, or pull the image", recipe.servers[0], recipe.title));
-        }
-        let has_scripts =
-            volumes.iter().any(|it| it.contains("initdb.d")) || member.run.concat().contains("replSet");
-        if has_scripts && !recipe.clients.iter().any(|it| is_installed(it)) {
-            member.needs.push(format!("`{}`, which sets the database up", recipe.clients[0]));
-        }
-        member.fields.extend(given(json!({ "volumes": volumes })));
     }
 
     fn take_local(

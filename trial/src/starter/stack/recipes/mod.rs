@@ -1,20 +1,42 @@
-//! The databases that a local installation can stand in for. Each has a script in this folder, and a row.
+//! The servers and tools that a local installation can stand in for. Each has a script in this folder, and a row.
+//!
+//! - `rows`: the table.
+//! - `program`: the program that a service with a recipe becomes.
+//! - `gaps`: what a service asks for, and its recipe lacks.
+//! - `texts`: the commands and files in which a service asks for that.
+
+mod rows;
+mod program;
+mod gaps;
+mod texts;
 
 use std::collections::BTreeMap;
 
-use super::{catalog::ImageName, local};
+use super::{catalog::ImageName, local, member::Probe};
 
-/// How a database runs without its image.
+/// How a server or a tool runs without its image.
 pub struct Recipe {
     pub title: &'static str,
-    /// The script's name and text. It takes the server's arguments, and gets `IMAGE_NAME` and `IMAGE_VERSION` if it uses them.
+    /// The script's name and text. It takes the server's arguments, and gets `IMAGE_OWNER`, `IMAGE_NAME` and `IMAGE_VERSION` if
+    /// it uses them.
     pub script: (&'static str, &'static str),
-    /// The names of its images.
-    images: &'static [&'static str],
+    /// The names of its images, as patterns of the catalog.
+    images: &'static str,
+    kind: RecipeKind,
+    installation: Installation,
+    /// The commands by which the image starts its program.
     pub servers: &'static [&'static str],
     pub clients: &'static [&'static str],
+    /// Further commands of the image that the script plays. It tells them apart by its `$0`.
+    companions: &'static [&'static str],
+    /// The `WORKDIR` of its image, if the arguments may have relative paths.
+    workdir: Option<&'static str>,
+    /// Where the program must find the installed jars.
+    jars_at: Option<&'static str>,
     /// The usual port, and the variable and the options that change it.
     port: (u16, &'static [&'static str]),
+    /// The path that responds with 200 when the server is ready.
+    ready_path: Option<&'static str>,
     /// Where its images keep their data.
     pub data: &'static [&'static str],
     /// Variables of Bitnami's image, each with the one that the script takes.
@@ -27,6 +49,27 @@ pub struct Recipe {
     pub preparation: Option<Preparation>,
     /// Variables of its clients, each with the server's variables and options that give its value. `=` begins a default.
     login: &'static [(&'static str, &'static [&'static str])],
+    /// How it always differs from what a user may expect.
+    note: Option<&'static str>,
+    /// Looks for what a service needs beyond the installation.
+    check: fn(&mut gaps::RecipeUse<'_>),
+}
+
+#[derive(PartialEq)]
+enum RecipeKind {
+    /// Any other command on its image is a client, and runs as a local command.
+    Database,
+    /// A shell line or a script starts the server if it has one of these texts. Otherwise it is a client.
+    Server(&'static [&'static str]),
+    /// It does its work, and exits.
+    Tool,
+}
+
+enum Installation {
+    /// The program is on the `PATH`, after this command.
+    System(&'static str),
+    /// The script's `--install` puts it beside the script. On the `PATH`, `mc` or `migrate` may be another program.
+    ByScript,
 }
 
 /// The settings on which the files of a new database depend. The script uses prepared files only if it has the same.
@@ -38,84 +81,6 @@ pub struct Preparation {
     /// A directory with settings, which a volume may fill.
     pub on_directory: Option<&'static str>,
 }
-
-const RECIPES: [Recipe; 4] = [
-    Recipe {
-        title: "PostgreSQL",
-        script: ("postgres.sh", include_str!("postgres.sh")),
-        images: &["postgres", "postgresql", "postgis", "pgvector", "timescaledb"],
-        servers: &["postgres"],
-        clients: &["psql"],
-        port: (5432, &["-p", "--port", "port", "PGPORT"]),
-        data: &["/var/lib/postgresql", "/bitnami/postgresql"],
-        of_bitnami: &[
-            ("POSTGRESQL_USERNAME", "POSTGRES_USER"),
-            ("POSTGRESQL_PASSWORD", "POSTGRES_PASSWORD"),
-            ("POSTGRESQL_DATABASE", "POSTGRES_DB"),
-        ],
-        durable_with: None,
-        stop_signal: Some("SIGINT"),
-        preparation: Some(Preparation {
-            on_variables: &["IMAGE_VERSION", "POSTGRES_INITDB_ARGS", "TZ", "LANG", "LC_"],
-            on_arguments: false,
-            on_directory: None,
-        }),
-        login: &[
-            ("PGUSER", &["POSTGRES_USER", "=postgres"]),
-            ("PGPASSWORD", &["POSTGRES_PASSWORD"]),
-            ("PGDATABASE", &["POSTGRES_DB"]),
-        ],
-    },
-    Recipe {
-        title: "MySQL or MariaDB",
-        script: ("mysql.sh", include_str!("mysql.sh")),
-        images: &["mysql", "mariadb", "mysql-server", "percona", "percona-server"],
-        servers: &["mysqld", "mariadbd"],
-        clients: &["mysql", "mariadb"],
-        port: (3306, &["-P", "--port", "MYSQL_TCP_PORT"]),
-        data: &["/var/lib/mysql", "/bitnami/mysql", "/bitnami/mariadb"],
-        of_bitnami: &[],
-        durable_with: None,
-        stop_signal: None,
-        preparation: Some(Preparation {
-            on_variables: &["IMAGE_NAME"],
-            on_arguments: true,
-            on_directory: Some("/etc/mysql"),
-        }),
-        login: &[("MYSQL_PWD", &["MARIADB_ROOT_PASSWORD", "MYSQL_ROOT_PASSWORD"])],
-    },
-    Recipe {
-        title: "Redis",
-        script: ("redis.sh", include_str!("redis.sh")),
-        images: &["redis", "valkey", "redis-stack", "redis-stack-server"],
-        servers: &["redis-server", "valkey-server"],
-        clients: &["redis-cli", "valkey-cli"],
-        port: (6379, &["--port"]),
-        data: &["/data", "/bitnami/redis"],
-        of_bitnami: &[("REDIS_PASSWORD", "REQUIREPASS"), ("=--appendonly yes", "REDIS_ARGS")],
-        durable_with: Some("--appendonly yes"),
-        stop_signal: None,
-        preparation: None,
-        login: &[("REDISCLI_AUTH", &["--requirepass", "REQUIREPASS"])],
-    },
-    Recipe {
-        title: "MongoDB",
-        script: ("mongodb.sh", include_str!("mongodb.sh")),
-        images: &["mongo", "mongodb", "mongodb-community-server"],
-        servers: &["mongod"],
-        clients: &["mongosh", "mongo", "mongoexport"],
-        port: (27017, &["--port"]),
-        data: &["/data/db", "/data/configdb", "/bitnami/mongodb"],
-        of_bitnami: &[
-            ("MONGODB_ROOT_USER", "MONGO_INITDB_ROOT_USERNAME"),
-            ("MONGODB_ROOT_PASSWORD", "MONGO_INITDB_ROOT_PASSWORD"),
-        ],
-        durable_with: None,
-        stop_signal: None,
-        preparation: None,
-        login: &[],
-    },
-];
 
 /// The value of a variable, of an option in `words`, or of `=default`.
 pub fn value_of(name: &str, words: &[String], env: &BTreeMap<String, String>) -> Option<String> {
@@ -130,7 +95,7 @@ pub fn value_of(name: &str, words: &[String], env: &BTreeMap<String, String>) ->
 
 impl Recipe {
     pub fn of(image: &str) -> Option<&'static Recipe> {
-        RECIPES.iter().find(|it| it.images.contains(&ImageName::of(image).name))
+        rows::RECIPES.iter().find(|it| ImageName::of(image).is_among(it.images))
     }
 
     /// The command that runs `script` in place of the server. `None` if `words` start no server.
@@ -155,8 +120,18 @@ impl Recipe {
         starts.then(|| [&["bash".into(), script.into()], arguments].concat())
     }
 
-    pub fn port(&self, words: &[String], env: &BTreeMap<String, String>) -> u16 {
-        self.port.1.iter().find_map(|name| value_of(name, words, env)?.parse().ok()).unwrap_or(self.port.0)
+    fn port(&self, words: &[String], env: &BTreeMap<String, String>) -> u16 {
+        // `9000`, `":9000"`, or a list such as `http://0.0.0.0:8083,https://0.0.0.0:8443`.
+        let port = |text: String| {
+            text.split(',').next()?.rsplit(':').next()?.trim_matches(['"', '\'', ';', '/']).parse().ok()
+        };
+        self.port.1.iter().find_map(|name| port(value_of(name, words, env)?)).unwrap_or(self.port.0)
+    }
+
+    /// The probe for its server, if that needs no script.
+    pub fn probe(&self, words: &[String], env: &BTreeMap<String, String>) -> Probe {
+        let port = self.port(words, env);
+        self.ready_path.map_or(Probe::Port(port), |it| Probe::Http(format!("http://localhost:{port}{it}")))
     }
 
     /// The variables with which its clients log in to this server.
@@ -166,7 +141,7 @@ impl Recipe {
     }
 
     /// Whether the script finds a server. Distributions keep servers outside a user's `PATH`.
-    pub fn is_installed(&self) -> bool {
+    fn is_on_system(&self) -> bool {
         let versions =
             ["/usr/lib/postgresql", "/usr"].into_iter().flat_map(std::fs::read_dir).flatten().flatten();
         let mut folders =

@@ -14,6 +14,9 @@ export POSTGRES_USER=${POSTGRES_USER:-postgres}
 export POSTGRES_DB=${POSTGRES_DB:-$POSTGRES_USER}
 mkdir -p /run/postgresql
 options=(-c "unix_socket_directories=/run/postgresql,/tmp")
+# Debezium's image is set up for logical decoding, and Bitnami's has a variable for that.
+[ "$IMAGE_OWNER" != debezium ] || options+=(-c wal_level=logical -c max_wal_senders=4 -c max_replication_slots=4)
+[ -z "$POSTGRESQL_WAL_LEVEL" ] || options+=(-c "wal_level=$POSTGRESQL_WAL_LEVEL")
 eval "initdb_options=($POSTGRES_INITDB_ARGS)"
 settings="$(command -v initdb || true) $IMAGE_VERSION ${initdb_options[*]} $TZ $LANG"
 for name in "${!LC_@}"; do settings+=" $name=${!name}"; done
@@ -88,6 +91,10 @@ fi
   mv ~/new ~/data
   sync
 )
+# Newer servers load only the listed output plugins.
+if [ "$IMAGE_OWNER" = debezium ] && grep --quiet output_plugin_libraries ~/data/postgresql.conf; then
+  options+=(-c "output_plugin_libraries=pgoutput,test_decoding,decoderbufs")
+fi
 # After a restart another process may have the id in these files.
 rm -f ~/data/postmaster.pid {/tmp,/run/postgresql}/.s.PGSQL.*
 exec postgres -D ~/data -h '*' "${options[@]}" "$@"

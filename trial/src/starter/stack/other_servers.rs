@@ -1,0 +1,72 @@
+//! Well-known servers without a recipe, and what to type so that they run.
+
+use trial_serve::existing::stack::ComposeService;
+
+use super::{catalog::ImageName, services::base_of};
+use crate::report::commands::quoted;
+
+/// Their names, and the patterns of their images.
+const SERVERS: [(&str, &str); 30] = [
+    ("Elasticsearch", "elasticsearch elasticsearch-oss"),
+    ("OpenSearch", "opensearch"),
+    ("Solr", "solr"),
+    ("RabbitMQ", "rabbitmq"),
+    ("ActiveMQ", "activemq* artemis"),
+    ("Pulsar", "pulsar pulsar-all"),
+    ("NATS", "nats"),
+    ("Mosquitto", "eclipse-mosquitto"),
+    ("Cassandra", "cassandra"),
+    ("ScyllaDB", "scylla"),
+    ("ClickHouse", "clickhouse clickhouse-server"),
+    ("SQL Server", "mssql/server azure-sql-edge"),
+    ("Oracle Database", "oracle-xe oracle-free"),
+    ("CockroachDB", "cockroach"),
+    ("Neo4j", "neo4j"),
+    ("Couchbase", "couchbase couchbase/server"),
+    ("CouchDB", "couchdb"),
+    ("InfluxDB", "influxdb"),
+    ("DynamoDB", "dynamodb-local"),
+    ("Azurite", "azurite"),
+    ("memcached", "memcached"),
+    ("etcd", "etcd"),
+    ("Consul", "consul"),
+    ("Vault", "vault"),
+    ("Temporal", "temporalio/auto-setup temporalio/server temporalio/temporal"),
+    ("ksqlDB", "*ksqldb-server *ksql-server"),
+    ("Flink", "flink"),
+    ("Debezium Server", "debezium/server"),
+    ("a database with Debezium's sample tables", "debezium/example-*"),
+    ("a mail server", "mailhog mailpit maildev"),
+];
+/// Servers that need no settings: the name, Debian's package, and the command.
+const FROM_DEBIAN: [(&str, &str, &str); 2] =
+    [("NATS", "nats-server", "/usr/sbin/nats-server"), ("memcached", "memcached", "memcached")];
+
+/// The end of a sentence that begins with "Type": how a service gets to run in its image.
+pub fn getting_image(service: &ComposeService) -> String {
+    let command = match service.context {
+        Some(_) => format!("docker compose build {}", quoted(&service.name)),
+        None => format!("docker pull {}", quoted(base_of(service))),
+    };
+    format!("`{command}` and then `trial new` again with `--force`")
+}
+
+/// What is missing, if a service that cannot run is such a server.
+pub fn other_server(service: &ComposeService) -> Option<String> {
+    let image = ImageName::of(base_of(service));
+    let (title, _) = SERVERS.into_iter().find(|(_, images)| image.is_among(images))?;
+    let name = &service.name;
+    let local = FROM_DEBIAN.into_iter().find(|it| it.0 == title).map(|(_, package, command)| {
+        let arguments = service.command.iter().flatten().skip_while(|it| !it.starts_with('-'));
+        // The arguments may have a password.
+        let more = if arguments.count() > 0 { ", with its arguments" } else { "" };
+        format!(
+            " Without Docker, type `sudo apt-get install {package}`, and add `--run {name}={command}`{more}."
+        )
+    });
+    Some(format!(
+        "{title}, which has no recipe. Type {}.{} If your test does not need it, add `--without {name}`",
+        getting_image(service),
+        local.unwrap_or_default()
+    ))
+}
