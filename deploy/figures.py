@@ -65,7 +65,10 @@ def github():
     fits("github/scenarios.yml", scenarios["jobs"]["trial"]["timeout-minutes"], time)
 
     nightly = read("github/nightly.yml")["jobs"]["nightly"]
-    cost("github/nightly.yml", len(nightly["strategy"]["matrix"]["part"]), nightly["timeout-minutes"])
+    machines = nightly["strategy"]["matrix"]["part"]
+    parts = re.search(r'^all="(.+)"$', (DEPLOY.parent / ".ci/nightly").read_text("utf-8"), re.MULTILINE)[1].split()
+    assert machines == parts, f"github/nightly.yml has machines for {machines}, but .ci/nightly has the parts {parts}"
+    cost("github/nightly.yml", len(machines), nightly["timeout-minutes"])
 
     release = read("github/release.yml")["jobs"]["build"]
     line = f"{len(release['strategy']['matrix']['include'])} machines, for {release['timeout-minutes']} min each"

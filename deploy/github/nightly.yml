@@ -1,6 +1,7 @@
 # Copy to .github/workflows/nightly.yml of a fork of Trial. Each part of .ci/nightly has a machine of its own.
+# The parts `linux` and `arm64` need Debian 12. Give them a runner of your own, with the label `debian-12`, rustup and micromamba.
 #
-# Cost, if each part takes all its time: 14 machines × 300 min = 4,200 min a night, × 30 = 126,000 min a month.
+# Cost, if each part takes all its time: 20 machines × 300 min = 6,000 min a night, × 30 = 180,000 min a month.
 name: nightly
 
 on:
@@ -16,14 +17,18 @@ concurrency:
 
 jobs:
   nightly:
-    runs-on: ubuntu-latest
+    runs-on: ${{ matrix.runner || 'ubuntu-latest' }}
     permissions:
       contents: read
     timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, adapter, digests, browser, gate, soak, campaign, serving, clients, programs, likeness, kafka, packages, kit]
+        part: [tests, adapter, digests, speed, browser, gate, remedy, soak, campaign, serving, clients, programs,
+          exploring, debugging, linux, arm64, likeness, kafka, packages, kit]
+        include:
+          - { part: linux, runner: debian-12 }
+          - { part: arm64, runner: debian-12 }
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -43,8 +48,12 @@ jobs:
         with:
           node-version-file: node/package.json
       - run: rustup update stable
+      - if: ${{ !matrix.runner }}
+        run: |
+          "$CONDA/bin/conda" create --quiet --yes --override-channels --channel conda-forge --prefix "$RUNNER_TEMP/mamba" micromamba
+          sudo ln -s "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/micromamba
       - run: sudo -E env "PATH=$PATH" .ci/nightly ${{ matrix.part }}
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+      - uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         if: ${{ failure() }}
         with:
           name: nightly-${{ matrix.part }}

@@ -77,7 +77,7 @@ jobs:
 
       # The rest is for the night, also when the step above has failed. The corpus goes from one night to the next in the
       # cache.
-      - uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      - uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         if: ${{ !cancelled() && env.NIGHT == 'true' }}
         with:
           path: corpus
@@ -91,12 +91,12 @@ jobs:
       - name: write a page for each failure
         if: ${{ !cancelled() && env.NIGHT == 'true' }}
         run: trial view --index --no-open
-      - uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      - uses: actions/cache/save@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
         if: ${{ !cancelled() && env.NIGHT == 'true' }}
         with:
           path: corpus
           key: trial-corpus-${{ github.run_id }}
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+      - uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
         if: ${{ !cancelled() && env.NIGHT == 'true' }}
         with:
           name: trial-night
