@@ -63,7 +63,10 @@ def test_a_finding_fails_a_run_only_if_it_is_required(folder: Path) -> None:
     assert "PASS but app skips orders-0" in report
     assert "To make this a failure: --require no_skipped_offsets" in report
     assert "isolation.level=read_committed" in report
-    assert it.result()["client_settings"]["app"]["session.timeout.ms"] == ["6000"]
+    configs = it.result()["client_settings"]["app"]
+    assert configs["session.timeout.ms"] == ["6000"]
+    # A request does not tell from which config its rebalance timeout comes.
+    assert "rebalance.timeout.ms" in configs and "max.poll.interval.ms" not in configs
     assert "FAIL no_client_findings" in it.trial("run it --require no_client_findings", 1)
 
 

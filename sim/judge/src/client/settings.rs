@@ -60,7 +60,8 @@ impl SeenSettings {
             ApiKey::ShareGroupHeartbeat => self.set(node, "group.protocol", Some("share")),
             _ => {}
         }
-        self.set(node, "max.poll.interval.ms", it.rebalance_timeout_ms);
+        // Java and librdkafka send `max.poll.interval.ms` here. aiokafka and Go's libraries have a config of their own for it.
+        self.set(node, "rebalance.timeout.ms", it.rebalance_timeout_ms);
     }
 
     /// Of the assignors that a member offers, the chosen one counts.

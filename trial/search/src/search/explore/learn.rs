@@ -384,7 +384,7 @@ impl SeenProgram {
             ("request.timeout.ms", fields.timeout_ms.filter(|_| api == ApiKey::Produce)),
             ("transaction.timeout.ms", fields.timeout_ms.filter(|_| is_transactional)),
             ("session.timeout.ms", fields.session_timeout_ms),
-            ("max.poll.interval.ms", fields.rebalance_timeout_ms),
+            ("rebalance.timeout.ms", fields.rebalance_timeout_ms),
         ];
         for (key, millis) in stated {
             let Some(millis) = millis.filter(|it| *it > 0) else { continue };

@@ -37,7 +37,7 @@ pub struct ProgramUsage {
     pub groups: BTreeSet<String>,
     /// The same for its transactions.
     pub transactional_ids: BTreeSet<String>,
-    /// The timeouts that its requests state, by their config in Java: `session.timeout.ms`.
+    /// The timeouts that its requests state, by their config in Java, such as `session.timeout.ms`, or as `rebalance.timeout.ms`.
     pub timeouts: BTreeMap<String, Duration>,
     /// The mean time between two of its `program.write` events, if it has any.
     pub writes_files_every: Option<Duration>,

@@ -63,7 +63,7 @@ pub fn for_partition(
 
 /// The application hangs beyond `max.poll.interval.ms`. The changes come shortly before that time is over.
 pub fn for_disk(program: &ProgramUsage, themes: &[ThemeName], dice: &mut Dice, schedule: &mut Schedule<'_>) {
-    let timeout = program.timeouts.get("max.poll.interval.ms").filter(|_| themes.contains(&ThemeName::Hangs));
+    let timeout = program.timeouts.get("rebalance.timeout.ms").filter(|_| themes.contains(&ThemeName::Hangs));
     let Some(&timeout) = timeout else { return };
     let (overlap, lasts) =
         (Overlap::draw(program, dice, schedule), timeout + dice.duration(secs(2), secs(8)));
