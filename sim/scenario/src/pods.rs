@@ -48,11 +48,21 @@ impl Topology {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PodOperator {
-    /// From the highest number down, whenever all pods of the role are ready. Brokers and controllers roll side by side.
+    /// From the highest number down, as its `pod_management_policy` allows. Brokers and controllers roll side by side.
     #[default]
     StatefulSet,
     /// Controllers first, the active one last, then brokers. It keeps the quorum and `min.insync.replicas`.
     Strimzi,
+}
+
+/// `podManagementPolicy` of a StatefulSet.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum PodManagementPolicy {
+    /// A deleted pod is created again only when all pods before it are ready. A rolling update waits while any pod is not ready.
+    #[default]
+    OrderedReady,
+    /// A deleted pod is created again at once. A rolling update begins with the pods that are not ready.
+    Parallel,
 }
 
 /// A pod with one container.
@@ -72,6 +82,9 @@ pub struct Pod {
     pub termination_grace_period: Span,
     /// `minReadySeconds`: a StatefulSet waits until the pod has been ready for so long. Default: `"0s"`.
     pub min_ready: Span,
+    /// `podManagementPolicy` of the StatefulSet: `"OrderedReady"` or `"Parallel"`. Default: `"OrderedReady"`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pod_management_policy: Option<PodManagementPolicy>,
 }
 
 impl Default for Pod {
@@ -82,6 +95,7 @@ impl Default for Pod {
             readiness_probe: None,
             termination_grace_period: Span::millis(30_000),
             min_ready: Span::default(),
+            pod_management_policy: None,
         }
     }
 }
@@ -92,7 +106,7 @@ impl Default for Pod {
 pub struct PodProbe {
     /// What it tests, such as `"tcp"`.
     pub check: ProbeCheck,
-    /// `initialDelaySeconds`, from the start of the container. Default: `"0s"`.
+    /// `initialDelaySeconds`, from the start of the container. The first probe comes up to one period later. Default: `"0s"`.
     #[serde(default)]
     pub initial_delay: Span,
     /// `periodSeconds`. Default: `"10s"`.
@@ -107,6 +121,9 @@ pub struct PodProbe {
     /// `successThreshold`. Only a readiness probe may have more than 1. Default: 1.
     #[serde(default = "super::file::one")]
     pub success_threshold: u32,
+    /// `terminationGracePeriodSeconds` after a startup or liveness probe has failed. Default: that of the pod.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub termination_grace_period: Option<Span>,
 }
 
 fn period() -> Span {
@@ -131,6 +148,7 @@ impl PodProbe {
             timeout: timeout(),
             failure_threshold: failure_threshold(),
             success_threshold: 1,
+            termination_grace_period: None,
         }
     }
 }

@@ -150,7 +150,7 @@ impl Slot {
 
     /// A new state machine for the current process. It has no memory of earlier ones; only the disk is the same.
     pub(crate) fn new_process(&mut self) -> Node {
-        let mut life = Rng::named(self.seed, &format!("{}/life/{}", self.id, self.incarnation));
+        let mut life = self.stream("life");
         let setup = NodeSetup { seed: life.next_u64(), ..self.setup.clone() };
         let node = Node::new(setup.clone(), self.role.clone());
         self.release = node.release().unwrap_or_default();
@@ -204,6 +204,11 @@ impl Slot {
     pub fn reseed(&mut self, seed: u64) {
         self.seed = seed;
         self.disks.reseed(seed);
+    }
+
+    /// A stream of random numbers for the current process.
+    pub(crate) fn stream(&self, name: &str) -> Rng {
+        Rng::named(self.seed, &format!("{}/{name}/{}", self.id, self.incarnation))
     }
 
     /// Starts a process.

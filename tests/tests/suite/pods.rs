@@ -1,4 +1,4 @@
-//! Servers in pods, and log recovery of stated data. The times are those of Kubernetes' documentation.
+//! Servers in pods, and log recovery of stated data. The times are those of the sources of Kubernetes and Strimzi.
 
 use std::sync::{Arc, Mutex};
 
@@ -61,9 +61,14 @@ fn load(name: &str, set: Value) -> Result<Scenario, String> {
 /// Runs it, and asserts that exactly these checks fail.
 #[track_caller]
 fn run(name: &str, set: Value, broken: &[&str]) -> (Run, Events) {
+    run_seed(name, set, 1, broken)
+}
+
+#[track_caller]
+fn run_seed(name: &str, set: Value, seed: u64, broken: &[&str]) -> (Run, Events) {
     let events = Events::default();
     let options = Options { readers: vec![Box::new(events.clone())], acted: true, ..Options::default() };
-    let run = simulate(&load(name, set).expect("the changes fit"), 1, options);
+    let run = simulate(&load(name, set).expect("the changes fit"), seed, options);
     assert_eq!(run.violations.iter().map(|it| it.check).collect::<Vec<_>>(), broken, "{:?}", run.violations);
     (run, events)
 }
@@ -72,8 +77,12 @@ fn run(name: &str, set: Value, broken: &[&str]) -> (Run, Events) {
 fn a_crash_loop_backs_off_and_fails_the_run_although_nothing_is_required() {
     let (run, events) =
         run("liveness-probe", json!({ "require": [], "phases/chaos": "500s" }), &["no_crash_loop"]);
-    // Each container lives for 30 + 2 × 10 s. The back-offs are 10, 20, 40, 80, 160 and 300 s.
-    assert_eq!(events.seconds("broker-1 pod.unhealthy"), [61, 121, 191, 281, 411, 621, 971]);
+    // A container lives for 30 + 2 × 10 s, and up to one period more. The back-offs are 10, 20, 40, 80, 160 and 300 s. Each
+    // ends just after a tick of the pod's ticker.
+    let kills = events.seconds("broker-1 pod.unhealthy");
+    assert!((61..=71).contains(&kills[0]), "{kills:?}");
+    let gaps: Vec<u64> = kills.windows(2).map(|it| it[1] - it[0]).collect();
+    assert_eq!(gaps, [70, 80, 100, 140, 220, 360]);
     assert_eq!(events.with("logs.load 12000000000 bytes").len(), 7, "each recovery begins anew");
     assert!(run.acted.iter().any(|it| it.key == "livenessProbe.failureThreshold" && it.times == 7));
 }
@@ -105,10 +114,11 @@ fn threads_recover_whole_logs_as_fast_as_the_disk_allows() {
 
 #[test]
 fn a_paused_broker_passes_a_tcp_probe_and_fails_a_request() {
-    for (check, kills) in [("tcp", &[][..]), ("request", &[81])] {
+    for (check, count) in [("tcp", 0), ("request", 1)] {
         let set = json!({ "topology/pods/brokers/liveness_probe/check": check, "topology/log_recovery/data": "1GB",
             "phases/chaos": "100s", "faults/0/do": { "pause": { "node": "broker-1" } } });
-        assert_eq!(run("liveness-probe", set, &[]).1.seconds("pod.kill"), kills);
+        let kills = run("liveness-probe", set, &[]).1.seconds("pod.kill");
+        assert!(kills.len() == count && kills.iter().all(|it| (81..=91).contains(it)), "{kills:?}");
     }
 }
 
@@ -154,11 +164,208 @@ fn a_stateful_set_waits_for_readiness_and_strimzi_for_the_isr() {
 }
 
 #[test]
+fn the_seed_decides_the_phase_of_a_probe() {
+    let set = json!({ "workload": [], "topology/brokers": 1, "topology/topics": [{ "name": "orders" }] });
+    let first_kill = |seed| {
+        run_seed("liveness-probe", set.clone(), seed, &["no_crash_loop"]).1.seconds("pod.unhealthy")[0]
+    };
+    let kills = [1, 2, 3, 4].map(first_kill);
+    assert!(
+        kills.iter().all(|it| (61..=71).contains(it)) && kills.iter().any(|it| *it != kills[0]),
+        "{kills:?}"
+    );
+}
+
+#[test]
+fn a_probe_has_a_grace_period_of_its_own() {
+    // The kubelet grants at least two seconds.
+    for (grace, seconds) in [("5s", 5), ("1s", 2)] {
+        let set = json!({ "topology/pods/brokers/liveness_probe": { "check": "request", "termination_grace_period": grace },
+            "topology/log_recovery/data": "100MB", "faults/0/do": { "pause": { "node": "broker-1" } } });
+        let (run, events) = run("liveness-probe", set, &[]);
+        assert_eq!(events.seconds("pod.kill"), [events.seconds("pod.unhealthy")[0] + seconds]);
+        assert!(run.acted.iter().any(|it| it.key == "livenessProbe.terminationGracePeriodSeconds"));
+    }
+}
+
+const POLICY: &str = "topology/pods/brokers/pod_management_policy";
+
+fn blames_the_policy(run: &Run) -> bool {
+    run.acted.iter().any(|it| it.key == "podManagementPolicy" && it.bears_on == ["no_crash_loop"])
+}
+
+#[test]
+fn ordered_ready_keeps_combined_nodes_down_and_parallel_does_not() {
+    for fault in ["shutdown", "drain"] {
+        let all = json!({ fault: { "node": "all:brokers" } });
+        let (run, events) = self::run(
+            "ordered-ready",
+            json!({ "faults/0/do": all, POLICY: null, "require": [] }),
+            &["no_crash_loop"],
+        );
+        assert!(
+            run.violations[0].headline.starts_with("broker-1 stays in a crash loop")
+                && blames_the_policy(&run)
+        );
+        assert!(format!("{:?}", run.violations[0]).contains("pod of broker-3 only when broker-1 is ready"));
+        assert_eq!(events.with("broker-2 broker.state starting").len(), 1, "it has no second process");
+        self::run("ordered-ready", json!({ "faults/0/do": all, POLICY: "Parallel" }), &[]);
+    }
+}
+
+#[test]
+fn ordered_ready_creates_each_pod_when_the_earlier_ones_are_available() {
+    let set = json!({ "topology/combined": 0, "topology/pods/brokers/min_ready": "7s" });
+    let (_, events) = run("ordered-ready", set, &[]);
+    for (earlier, later) in [("broker-1", "broker-2"), ("broker-2", "broker-3")] {
+        let ready = events.seconds(&format!("{earlier} pod.ready"))[1];
+        assert_eq!(events.seconds(&format!("{later} broker.state starting"))[1], ready + 7 + 1);
+    }
+}
+
+#[test]
+fn pods_outlive_a_short_power_loss_and_need_no_order() {
+    let power = json!({ "crash": { "node": "all:brokers", "lose_unsynced": true } });
+    let set = |lasts: &str| json!({ "faults/0/do": power, "faults/0/for": lasts, "phases/chaos": "400s", "workload": [] });
+    assert!(run("ordered-ready", set("340s"), &[]).1.with("pod.spare").is_empty());
+    run("ordered-ready", set("360s"), &["no_crash_loop"]);
+}
+
+#[test]
+fn a_pod_that_never_gets_ready_ends_the_run_without_a_crash_loop() {
+    let set = json!({ "topology/broker_config": { "initial.broker.registration.timeout.ms": 86_400_000 }, "workload": [] });
+    let (run, _) = run("ordered-ready", set, &["no_crash_loop"]);
+    assert!(run.violations[0].headline.starts_with("broker-1 never gets ready") && blames_the_policy(&run));
+}
+
+#[test]
+fn a_parallel_update_begins_with_the_unready_pod_and_an_ordered_one_waits() {
+    let set = |policy: &str, at: &str| {
+        json!({ POLICY: policy, "topology/log_recovery": null, "require": [], "phases/chaos": "100s",
+            "topology/pods/brokers/readiness_probe": { "check": "request", "period": "2s", "initial_delay": "4s" },
+            "faults": [
+                { "id": "hang", "when": { "at": "6s" }, "do": { "pause": { "node": "broker-1" } } },
+                { "id": "roll", "when": { "at": at }, "do": { "rolling_update": { "node": "all:brokers" } } } ] })
+    };
+    assert_eq!(
+        run("rolling-update", set("Parallel", "20s"), &[]).1.deleted(),
+        ["broker-1", "broker-3", "broker-2"]
+    );
+    let (run, events) = run("rolling-update", set("OrderedReady", "20s"), &[]);
+    assert!(events.deleted().is_empty() && run.faults[1].what.ends_with("because broker-1 is not ready"));
+    // The pods of a run's start are not taken for broken.
+    assert!(self::run("rolling-update", set("Parallel", "3s"), &[]).1.seconds("pod.delete")[0] >= 4);
+}
+
+/// Strimzi begins a rolling update of `nodes` at 30 s, after these faults.
+#[track_caller]
+fn strimzi(nodes: &str, mut faults: Vec<Value>, chaos: &str, more: Value) -> (Run, Events) {
+    faults.push(
+        json!({ "id": "roll", "when": { "at": "30s" }, "do": { "rolling_update": { "node": nodes } } }),
+    );
+    let mut set = json!({ "topology/combined": 0, "faults": faults, "phases/chaos": chaos, "workload": [], "require": [],
+        "topology/pods": { "operator": "strimzi", "controllers": { "readiness_probe": { "check": "tcp" } },
+            "brokers": { "readiness_probe": { "check": "broker_state" } } } });
+    more.as_object().into_iter().flatten().for_each(|(path, value)| set[path] = value.clone());
+    run("ordered-ready", set, &[])
+}
+
+fn fault(at: &str, act: Value, lasts: &str) -> Value {
+    json!({ "id": format!("at-{at}"), "when": { "at": at }, "do": act, "for": lasts })
+}
+
+fn cut_off_controller(lasts: &str) -> Vec<Value> {
+    let sides = json!([["controller-3"], ["controller-1", "controller-2", "all:brokers"]]);
+    vec![fault("5s", json!({ "cut": { "sides": sides } }), lasts)]
+}
+
+#[test]
+fn strimzi_counts_only_voters_that_have_caught_up_and_rolls_the_active_one_last() {
+    let (_, events) = strimzi("all:controllers", cut_off_controller("90s"), "200s", json!({}));
+    // The voter that is behind may go. The others wait for the try that follows the network partition.
+    assert_eq!(events.deleted().len(), 3);
+    assert_eq!(events.deleted()[0], "controller-3");
+    assert!(events.seconds("pod.delete")[1] >= 95);
+    assert!(!events.with("since controller-3 has not caught up").is_empty());
+    assert!(events.with("is the active controller, and goes last")[0].1.starts_with(&events.deleted()[2]));
+}
+
+#[test]
+fn strimzi_gives_up_after_ten_tries_and_rolls_no_broker_until_its_next_reconciliation() {
+    let (_, events) = strimzi("all:servers", cut_off_controller("165s"), "380s", json!({}));
+    // The waits between ten tries add up to 127.75 s. The restart of controller-3 delays one of them.
+    let gave_up = events.seconds("Strimzi gives up");
+    assert!(!gave_up.is_empty() && gave_up.iter().all(|it| (157..170).contains(it)), "{gave_up:?}");
+    assert!(events.seconds("pod.delete")[1] >= 170);
+    assert_eq!(events.deleted()[3..], ["broker-1", "broker-2", "broker-3"]);
+}
+
+#[test]
+fn strimzi_waits_five_minutes_for_an_unready_pod_and_longer_for_log_recovery() {
+    let crash = vec![fault("10s", json!({ "crash": { "node": "broker-2" } }), "1s")];
+    // One thread takes 600 s for these logs.
+    let slow = json!({ "topology/log_recovery": { "data": "30GB" }, "topology/broker_config": { "num.recovery.threads.per.data.dir": 1 } });
+    let (_, events) = strimzi("broker-2", crash, "700s", slow);
+    assert_eq!(events.seconds("broker-2 is in log recovery"), [330]);
+    assert!(events.seconds("pod.delete")[0] > 611);
+    let never = json!({ "topology/pods/brokers/readiness_probe/initial_delay": "1h" });
+    let (_, events) = strimzi("broker-3", Vec::new(), "340s", never);
+    assert_eq!(events.seconds("broker-3 pod.delete"), [330]);
+}
+
+#[test]
+fn strimzi_replaces_a_stuck_pod_at_once_and_stops_at_one_that_is_up_to_date() {
+    let down = || vec![fault("10s", json!({ "crash": { "node": "broker-2" } }), "30s")];
+    assert_eq!(strimzi("all:brokers", down(), "60s", json!({})).1.seconds("broker-2 pod.delete"), [30]);
+    let (_, events) = strimzi("broker-1", down(), "40s", json!({}));
+    assert!(events.deleted().is_empty());
+    assert_eq!(events.seconds("broker-2 does not start, so Strimzi gives up"), [30]);
+}
+
+#[test]
+fn strimzi_spares_a_replica_outside_an_isr_that_is_too_small() {
+    let sides = json!([["broker-2", "broker-3"], ["broker-1", "all:controllers"]]);
+    let (run, events) =
+        strimzi("broker-3", vec![fault("5s", json!({ "cut": { "sides": sides } }), "45s")], "50s", json!({}));
+    assert!(
+        events.deleted().is_empty()
+            && run.faults[1].what.contains("needs broker-3 for min.insync.replicas=2")
+    );
+}
+
+#[test]
+fn strimzi_restarts_a_node_that_does_not_respond_at_its_last_try() {
+    let hang = vec![fault("10s", json!({ "pause": { "node": "broker-1" } }), "460s")];
+    let (_, events) = strimzi("broker-1", hang, "480s", json!({ "topology/pods/brokers": {} }));
+    // Ten timeouts of 30 s, and the waits between them.
+    assert_eq!(events.seconds("pod.delete"), [457]);
+}
+
+#[test]
+fn strimzi_rolls_zookeeper_before_the_brokers() {
+    let set = json!({ "faults/0/do/rolling_update/node": "all:servers", "workload": [], "require": [], "phases/chaos": "60s",
+        "topology": { "coordination": "zookeeper", "zookeepers": 3, "brokers": 3, "topics": [{ "name": "orders" }],
+            "pods": { "operator": "strimzi", "controllers": {}, "brokers": { "readiness_probe": { "check": "broker_state" } } } } });
+    let (_, events) = run("rolling-update", set, &[]);
+    let deleted = events.deleted();
+    assert!(deleted.len() == 6 && deleted[3..].iter().all(|it| it.starts_with("broker-")), "{deleted:?}");
+}
+
+#[test]
 fn impossible_pods_are_refused() {
     for (set, problem) in [
         (json!({ "topology/pods/brokers/liveness_probe/period": "0s" }), "`period` cannot be 0s"),
         (json!({ "topology/pods/brokers/liveness_probe/success_threshold": 2 }), "Kubernetes rejects"),
         (json!({ "topology/pods/brokers/liveness_probe/check": "controller_tcp" }), "no controller port"),
+        (json!({ "topology/pods/brokers/liveness_probe/termination_grace_period": "0s" }), "cannot be 0s"),
+        (
+            json!({ "topology/pods/brokers/readiness_probe": { "check": "tcp", "termination_grace_period": "5s" } }),
+            "Kubernetes rejects",
+        ),
+        (
+            json!({ "topology/pods/operator": "strimzi", POLICY: "Parallel" }),
+            "Strimzi has no `pod_management_policy`",
+        ),
         (json!({ "topology/log_recovery/data": "9000GB" }), "more than 24h"),
         (json!({ "faults/0/do": { "drain": { "node": "controller-1" } } }), "hits no pod"),
     ] {

@@ -317,6 +317,15 @@ fn a_liveness_probe_that_kills_a_recovering_broker_is_named() {
     assert!(text.contains("pods of brokers: startupProbe"), "{text}");
 }
 
+#[test]
+fn the_policy_that_keeps_a_quorum_down_is_named() {
+    let scenario = scenario("outages/ordered-ready");
+    let found = found(&scenario, 0);
+    assert_eq!(found.best().map(Tried::name).as_deref(), Some("podManagementPolicy=Parallel"), "{found:#?}");
+    let text = trial_search::remedy::text(&found, &scenario, "trial run");
+    assert!(text.contains("pods of brokers: podManagementPolicy=Parallel"), "{text}");
+}
+
 /// A longer retention holds only until a clock is more wrong.
 #[test]
 fn old_timestamps_are_replaced_by_the_time_of_the_broker() {

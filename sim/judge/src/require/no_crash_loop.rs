@@ -10,7 +10,7 @@ use crate::{
 
 declare! {
     requirement(no_crash_loop);
-    about "No container is killed by a probe, or exits, three times in a row. A crash loop that goes on after the faults fails every run.";
+    about "No container is killed by a probe, or exits, three times in a row. Every run fails if a crash loop goes on after the faults, or if a StatefulSet waits for a pod that never gets ready.";
     leads_to [];
     finds PodInCrashLoop "{node} is in a crash loop";
 }
@@ -23,7 +23,10 @@ pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let pods = &run.scene.cluster.pods;
     let (node, it) = pods.loops.iter().min_by_key(|(_, it)| !it.is_lasting)?;
     let state = if it.is_lasting { "stays in a crash loop" } else { "was in a crash loop" };
-    let headline = format!("{node} {state}: its container failed {} times in a row", it.failures);
+    let headline = match it.failures {
+        0 => format!("{node} never gets ready, and its StatefulSet waits for it"),
+        count => format!("{node} {state}: its container failed {count} times in a row"),
+    };
     let mut violation =
         Violation::new(Finding::PodInCrashLoop, headline).by(*node).line(Label::Cause, it.why.clone());
     if it.first_why != it.why {
@@ -35,6 +38,9 @@ pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let others: Vec<String> = pods.loops.keys().filter(|it| *it != node).map(ToString::to_string).collect();
     if !others.is_empty() {
         violation = violation.line(Label::Another, format!("the same for {}", listed(&others)));
+    }
+    for held in pods.uncreated(|node| run.scene.cluster.alive(node)) {
+        violation = violation.line(Label::Gone, held);
     }
     if it.is_lasting {
         violation = violation

@@ -522,6 +522,8 @@ impl Cluster {
                     self.calm.end();
                 }
             }
+            // Rollouts spare only running pods.
+            Event::PodSpared { .. } if !self.alive(node) => self.pods.apply(now, node, event),
             Event::PodReady {} if node.role() == NodeRole::Controller => self.pods.came_back(now, node),
             Event::BrokerStateChanged { state } => {
                 // For clients, a long start ends only now.

@@ -12,9 +12,10 @@ use trial_scenario::{
     words::{brief, moment},
 };
 
-/// A pod whose containers fail again and again.
+/// A pod whose containers fail again and again, or which blocks its StatefulSet for good.
 #[derive(Clone, Debug)]
 pub struct CrashLoop {
+    /// 0 for a pod that runs, and never gets ready.
     pub failures: u32,
     /// Why the last container failed.
     pub why: String,
@@ -56,6 +57,7 @@ impl Setback {
                 format!("{node} was in CrashLoopBackOff for {} s from {at}", delay.as_secs())
             }
             Event::PodPending {} => format!("the new pod of {node} waited for its volume from {at}"),
+            Event::PodSpared { why } => format!("{node} had no pod from {at}: the {why}"),
             Event::LogsLoading { bytes: bytes @ 1.., takes, .. } => {
                 format!(
                     "{node} began to recover {} at {at}, which takes {}",
@@ -92,6 +94,16 @@ impl PodHistory {
     /// Whether a server has not served since its last setback.
     pub(crate) fn has_setback(&self, node: NodeId) -> bool {
         self.setbacks.get(&node).and_then(|it| it.last()).is_some_and(|it| it.until.is_none())
+    }
+
+    /// A sentence about each pod that its StatefulSet still holds back.
+    pub(crate) fn uncreated(&self, is_alive: impl Fn(NodeId) -> bool) -> impl Iterator<Item = String> {
+        let down = self.setbacks.iter().filter(move |(node, _)| !is_alive(**node));
+        down.filter_map(|(node, all)| {
+            all.last()
+                .filter(|it| it.until.is_none() && matches!(it.event, Event::PodSpared { .. }))?
+                .text(*node)
+        })
     }
 
     /// Whether a crash loop has ended the run.

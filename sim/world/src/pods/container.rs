@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use trial_model::{
     event::{BrokerState, Event},
+    rng::Rng,
     time::Instant,
     units::NodeRole,
 };
@@ -12,7 +13,7 @@ use trial_scenario::{
     words::brief,
 };
 
-use crate::{Life, director::view::ClusterView, slot::Slot};
+use crate::{Life, TICK, director::view::ClusterView, slot::Slot};
 
 /// One process of a server.
 #[derive(Default)]
@@ -50,6 +51,11 @@ impl Container {
             Event::LogsClosing { takes } => self.work = Some(("closing the logs", takes)),
             _ => {}
         }
+    }
+
+    /// Whether the broker reports the state RECOVERY.
+    pub(super) fn is_recovering(&self) -> bool {
+        self.state == Some(BrokerState::Recovery)
     }
 
     /// What keeps the process from serving, or from ending.
@@ -93,9 +99,41 @@ impl Container {
     }
 }
 
-/// Runs one probe of one container.
+/// A timer that fires once in each period.
+#[derive(Clone, Copy)]
+pub(super) struct Ticker {
+    period: u64,
+    /// The time of the first tick, which is below the period. Both are in nanoseconds.
+    phase: u64,
+}
+
+impl Ticker {
+    /// A ticker with a tick at `at`.
+    pub(super) fn through(at: Instant, period: Duration) -> Ticker {
+        let period = period.max(TICK).as_nanos() as u64;
+        Ticker { period, phase: at.0 % period }
+    }
+
+    /// A ticker that has begun at an unknown time.
+    pub(super) fn drawn(period: Duration, rng: &mut Rng) -> Ticker {
+        Ticker::through(Instant::ZERO + part_of(period, rng), period)
+    }
+
+    /// The first tick at `at` or later.
+    pub(super) fn next(self, at: Instant) -> Instant {
+        Instant(self.phase + at.0.saturating_sub(self.phase).next_multiple_of(self.period))
+    }
+}
+
+/// A random time below `whole`, in whole milliseconds.
+pub(super) fn part_of(whole: Duration, rng: &mut Rng) -> Duration {
+    Duration::from_millis(rng.below((whole.as_millis() as u64).max(1)))
+}
+
+/// Runs one probe of one container. Kubernetes: `pkg/kubelet/prober/worker.go`.
 pub(super) struct Prober {
     pub(super) probe: PodProbe,
+    ticker: Ticker,
     /// When the present or the next attempt begins.
     attempt: Instant,
     /// The last result, and how often it came in a row.
@@ -103,8 +141,10 @@ pub(super) struct Prober {
 }
 
 impl Prober {
-    pub(super) fn new(probe: PodProbe, container: &Container, now: Instant) -> Prober {
-        Prober { probe, attempt: now.max(container.started + probe.initial_delay.0), streak: (false, 0) }
+    /// The initial delay does not move the ticker. Earlier ticks are only skipped.
+    pub(super) fn new(probe: PodProbe, ticker: Ticker, container: &Container, from: Instant) -> Prober {
+        let attempt = ticker.next(from.max(container.started + probe.initial_delay.0));
+        Prober { probe, ticker, attempt, streak: (false, 0) }
     }
 
     /// When it may have a result.
@@ -125,7 +165,8 @@ impl Prober {
         if matches!(failure, Some(ProbeFailure::Silent)) && now < self.attempt + self.probe.timeout.0 {
             return None;
         }
-        self.attempt = (self.attempt + self.probe.period.0).max(now + super::TICK);
+        // A tick during a slow attempt is kept, so the next attempt then begins at once.
+        self.attempt = self.ticker.next(self.attempt + TICK).max(now + TICK);
         let passes = failure.is_none();
         self.streak = (passes, if self.streak.0 == passes { self.streak.1 + 1 } else { 1 });
         let threshold = if passes { self.probe.success_threshold } else { self.probe.failure_threshold };

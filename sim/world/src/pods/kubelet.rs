@@ -5,23 +5,33 @@ use std::{collections::BTreeMap, time::Duration};
 use trial_model::{
     command::NodeCommand,
     event::{Event, HaltReason},
+    protocol::quorum::DescribeQuorumResponse,
+    rng::Rng,
     time::Instant,
     units::{NodeId, TopicPartition},
 };
-use trial_scenario::pods::{Pod, PodProbe};
+use trial_scenario::{
+    pods::{Pod, PodProbe},
+    values::Span,
+};
 use trial_trace::{acted::ActedSetting, world_event::Stop};
 
 use super::{
     TICK, acted,
-    container::{Container, ProbeFailure, Prober},
+    container::{Container, ProbeFailure, Prober, Ticker, part_of},
 };
 use crate::{
     director::{Control, view::ClusterView},
     slot::Slot,
 };
 
-/// The kubelet notices the end of a container within a second.
+/// The kubelet notices the start or the end of a container within a second.
 const RESTART: Duration = Duration::from_secs(1);
+/// The kubelet gives each container at least this grace period.
+const SHORTEST_GRACE: Duration = Duration::from_secs(2);
+/// The pods of a machine are deleted when it has been silent for this long: `node-monitor-grace-period` of 50 s, and the default
+/// toleration of 300 s. After a shorter power loss they still exist.
+const EVICTION: Duration = Duration::from_secs(350);
 /// The first restart is immediate. The second waits this long, and each further one twice as long as the last.
 const FIRST_BACK_OFF: Duration = Duration::from_secs(10);
 const LONGEST_BACK_OFF: Duration = Duration::from_secs(300);
@@ -38,29 +48,64 @@ enum Ending {
     Unhealthy(String),
 }
 
+/// Whether a pod exists.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Existence {
+    /// It was created at this time.
+    Since(Instant),
+    /// It is gone, and its controller has not looked at that yet.
+    Gone,
+    /// Its StatefulSet waits for an earlier pod.
+    HeldBack,
+}
+
+/// The time from SIGTERM to SIGKILL.
+#[derive(Clone, Copy)]
+struct Grace {
+    period: Span,
+    /// The kind of the probe, if this is a probe's own grace period.
+    of_probe: Option<&'static str>,
+}
+
 struct Termination {
     why: Ending,
     /// When SIGTERM is due. A signal follows its event by a microsecond, so that a trace has the cause first.
     sigterm: Option<Instant>,
+    grace: Grace,
     grace_ends: Instant,
+}
+
+/// The tickers of the startup and the liveness probe. They belong to the pod, and go on through restarts of its container.
+#[derive(Clone, Copy)]
+struct Tickers {
+    startup: Option<Ticker>,
+    liveness: Option<Ticker>,
 }
 
 /// A server, and its pod if it has one.
 pub(super) struct Server {
     pub(super) node: NodeId,
     pub(super) pod: Option<Pod>,
+    pub(super) existence: Existence,
     pub(super) container: Option<Container>,
+    /// When the last container ended.
+    ended: Option<Instant>,
+    tickers: Option<Tickers>,
+    /// When the kubelet has noticed the start of the container.
+    noticed: Instant,
     /// The startup probe until it has passed, then the liveness probe.
     guard: Option<Prober>,
     has_started_up: bool,
     readiness: Option<Prober>,
     pub(super) ready_since: Option<Instant>,
+    has_been_ready: bool,
     termination: Option<Termination>,
     /// No container starts earlier.
     restart_at: Instant,
     /// The delay of the next restart.
     back_off: Duration,
-    has_power: bool,
+    /// Since when its machine has no power.
+    dark_since: Option<Instant>,
     needs_volume: bool,
     pub(super) volume_faults: u32,
     pub(super) awaits_volume: bool,
@@ -74,6 +119,8 @@ pub(super) struct Server {
     pub(super) late_starts: u32,
     /// `min.insync.replicas` of a broker's partitions.
     pub(super) min_isr: BTreeMap<TopicPartition, usize>,
+    /// The last response of its controller to Strimzi's DescribeQuorum, if that leads the quorum.
+    pub(super) quorum: Option<DescribeQuorumResponse>,
     pub(super) closes_port: bool,
     /// How one role of a combined node has ended, while the other still runs.
     pub(super) ended_role: Option<Stop>,
@@ -87,15 +134,20 @@ impl Server {
         Server {
             node,
             pod,
+            existence: Existence::Since(Instant::ZERO),
             container: None,
+            ended: None,
+            tickers: None,
+            noticed: Instant::ZERO,
             guard: None,
             has_started_up: false,
             readiness: None,
             ready_since: None,
+            has_been_ready: false,
             termination: None,
             restart_at: Instant::ZERO,
             back_off: Duration::ZERO,
-            has_power: true,
+            dark_since: None,
             needs_volume: false,
             volume_faults: 0,
             awaits_volume: false,
@@ -104,6 +156,7 @@ impl Server {
             calm_failures: 0,
             late_starts: 0,
             min_isr: BTreeMap::new(),
+            quorum: None,
             closes_port: false,
             ended_role: None,
             events: Vec::new(),
@@ -113,17 +166,34 @@ impl Server {
 
     /// Returns whether a process may start now. Either way, the machine runs again.
     pub(super) fn asked_to_start(&mut self, now: Instant) -> bool {
-        self.has_power = true;
-        self.container.is_some() || now >= self.restart_at && !self.lacks_volume()
+        if self.dark_since.take().is_some_and(|it| now.since(it) >= EVICTION) && self.exists() {
+            self.existence = Existence::Gone;
+        }
+        self.container.is_some() || self.exists() && now >= self.restart_at && !self.lacks_volume()
+    }
+
+    fn exists(&self) -> bool {
+        matches!(self.existence, Existence::Since(_))
+    }
+
+    /// Its controller creates the pod.
+    pub(super) fn create(&mut self, now: Instant) {
+        let takes = if self.existence == Existence::HeldBack { RESTART } else { TICK };
+        (self.existence, self.restart_at) = (Existence::Since(now), self.restart_at.max(now + takes));
+        self.end_episodes(now);
     }
 
     fn lacks_volume(&self) -> bool {
         self.needs_volume && self.volume_faults > 0
     }
 
-    pub(super) fn started(&mut self, now: Instant, is_late: bool) {
-        let container = Container::new(now);
-        self.guard = self.pod.and_then(|it| it.startup_probe).map(|it| Prober::new(it, &container, now));
+    pub(super) fn started(&mut self, now: Instant, is_late: bool, mut rng: Rng) {
+        let (container, pod) = (Container::new(now), self.pod.unwrap_or_default());
+        self.noticed = now + part_of(RESTART, &mut rng);
+        let mut draw = |probe: Option<PodProbe>| probe.map(|it| Ticker::drawn(it.period.0, &mut rng));
+        let drawn = Tickers { startup: draw(pod.startup_probe), liveness: draw(pod.liveness_probe) };
+        let startup = pod.startup_probe.zip(self.tickers.get_or_insert(drawn).startup);
+        self.guard = startup.map(|(probe, ticker)| Prober::new(probe, ticker, &container, now));
         self.container = Some(container);
         (self.has_started_up, self.needs_volume, self.awaits_volume) = (false, false, false);
         self.late_starts += u32::from(is_late);
@@ -132,14 +202,20 @@ impl Server {
     pub(super) fn stopped(&mut self, now: Instant, how: Stop, lost_disk: bool, calm_since: Option<Instant>) {
         let (container, ending) = (self.container.take(), self.termination.take().map(|it| it.why));
         self.stop_probes();
-        self.end_episodes(now);
+        if container.is_some() {
+            self.end_episodes(now);
+            (self.ended, self.quorum) = (Some(now), None);
+        }
         if self.pod.is_none() {
             return;
         }
-        self.has_power &= how != Stop::PowerLoss;
+        if how == Stop::PowerLoss {
+            self.dark_since.get_or_insert(now);
+        }
         let failure = match (ending, how) {
             (Some(Ending::Deleted(down)), _) => return self.replace(now + down),
-            _ if how == Stop::PowerLoss || lost_disk => return self.replace(now + RESTART),
+            _ if lost_disk => return self.replace(now + RESTART),
+            _ if how == Stop::PowerLoss => return self.start_afresh(now + RESTART),
             (Some(Ending::Unhealthy(why)), _) => Some(why),
             (None, Stop::Halted(HaltReason::Shutdown))
                 if container.as_ref().is_some_and(|it| !it.has_served) =>
@@ -177,7 +253,7 @@ impl Server {
         Event::PodCrashLoop { failures: self.failures, why: self.last_failure.clone(), is_lasting }
     }
 
-    /// A recovery ends with its process, and with the run.
+    /// A recovery ends with its process, and the wait for a pod with its creation. Both end with the run.
     pub(super) fn end_episodes(&mut self, now: Instant) {
         for it in self.acted.iter_mut().filter(|it| it.last > now.0) {
             (it.last, it.longest) = (now.0, now.0 - it.first);
@@ -186,6 +262,15 @@ impl Server {
 
     /// A new pod takes the place of this one.
     fn replace(&mut self, at: Instant) {
+        if self.exists() {
+            self.existence = Existence::Gone;
+        }
+        self.start_afresh(at);
+    }
+
+    /// The kubelet knows nothing of earlier containers, and starts none before `at`.
+    fn start_afresh(&mut self, at: Instant) {
+        self.tickers = None;
         (self.restart_at, self.back_off, self.needs_volume, self.failures) = (at, Duration::ZERO, true, 0);
     }
 
@@ -196,7 +281,7 @@ impl Server {
     /// The process has got SIGTERM.
     pub(super) fn signalled(&mut self, now: Instant) {
         if self.container.is_some() && self.termination.is_none() {
-            self.terminate(now, Ending::Deleted(RESTART), None);
+            self.terminate(now, Ending::Deleted(RESTART), None, None);
         }
     }
 
@@ -206,14 +291,17 @@ impl Server {
         match &mut self.termination {
             Some(it) => it.why = Ending::Deleted(down),
             None if self.container.is_none() => self.replace(now + down),
-            None => self.terminate(now, Ending::Deleted(down), Some(now + TICK)),
+            None => self.terminate(now, Ending::Deleted(down), Some(now + TICK), None),
         }
     }
 
-    fn terminate(&mut self, now: Instant, why: Ending, sigterm: Option<Instant>) {
+    /// `own` replaces the grace period of the pod.
+    fn terminate(&mut self, now: Instant, why: Ending, sigterm: Option<Instant>, own: Option<Grace>) {
         self.stop_probes();
-        let grace_ends = |pod: Pod| now + pod.termination_grace_period.0.max(TICK * 2);
-        self.termination = self.pod.map(|pod| Termination { why, sigterm, grace_ends: grace_ends(pod) });
+        self.termination = self.pod.map(|pod| {
+            let grace = own.unwrap_or(Grace { period: pod.termination_grace_period, of_probe: None });
+            Termination { why, sigterm, grace, grace_ends: now + grace.period.0.max(SHORTEST_GRACE) }
+        });
     }
 
     /// The times at which [`Server::sync`] may have work. Some may have passed.
@@ -228,6 +316,7 @@ impl Server {
             .flat_map(Prober::times)
             .chain(signals)
             .chain([self.restart_at])
+            .chain(self.available_from())
     }
 
     /// Does what is due. `is_held` tells whether a fault keeps the process down.
@@ -240,7 +329,8 @@ impl Server {
     ) -> Option<Control> {
         let (pod, node) = (self.pod?, self.node);
         match (&self.container, &mut self.termination) {
-            (None, _) if now < self.restart_at || !self.has_power || is_held() => {}
+            (None, _) if matches!(self.existence, Existence::Gone | Existence::HeldBack) => {}
+            (None, _) if now < self.restart_at || self.dark_since.is_some() || is_held() => {}
             (None, _) => {
                 if !self.lacks_volume() {
                     return Some(Control::Start(node));
@@ -254,15 +344,22 @@ impl Server {
                 return Some(Control::Crash { node, power: false, lose_disk: false });
             }
             (Some(container), Some(it)) if now == it.grace_ends => {
-                let grace = pod.termination_grace_period;
+                let Grace { period: grace, of_probe } = it.grace;
+                let (key, field) = ("terminationGracePeriodSeconds", "termination_grace_period");
+                let setting = match of_probe {
+                    Some(kind) => {
+                        acted(node, &format!("{kind}Probe.{key}"), &format!("{kind}_probe.{field}"), now)
+                    }
+                    None => acted(node, key, field, now),
+                };
                 self.events.push(Event::PodKilled {
                     why: format!("the grace period of {grace} is over, {}", container.activity(slot)),
                 });
                 self.acted.push(ActedSetting {
                     value: grace.to_string(),
-                    is_default: grace == Pod::default().termination_grace_period,
+                    is_default: of_probe.is_none() && grace == Pod::default().termination_grace_period,
                     what: "ended a shutdown with SIGKILL".into(),
-                    ..acted(node, "terminationGracePeriodSeconds", "termination_grace_period", now)
+                    ..setting
                 });
             }
             (Some(_), Some(it)) => {
@@ -287,8 +384,13 @@ impl Server {
                 None if self.guard.is_some() => return,
                 _ => self.has_started_up = true,
             }
-            [self.guard, self.readiness] =
-                [pod.liveness_probe, pod.readiness_probe].map(|it| Some(Prober::new(it?, container, now)));
+            let liveness = pod.liveness_probe.zip(self.tickers.and_then(|it| it.liveness));
+            self.guard = liveness.map(|(probe, ticker)| Prober::new(probe, ticker, container, now));
+            // The kubelet triggers the readiness probe of a container that has started up, and that resets its ticker.
+            let from = now.max(self.noticed);
+            self.readiness = pod
+                .readiness_probe
+                .map(|it| Prober::new(it, Ticker::through(from, it.period.0), container, from));
         }
         if let Some((probe, Err(why))) = run(&mut self.guard) {
             return self.kill(now, "liveness", probe, why);
@@ -302,14 +404,14 @@ impl Server {
             None if self.readiness.is_some() => {}
             _ if self.ready_since.is_some() => {}
             _ => {
-                self.ready_since = Some(now);
+                (self.ready_since, self.has_been_ready) = (Some(now), true);
                 self.events.push(Event::PodReady {});
             }
         }
     }
 
     /// The startup or the liveness probe has failed.
-    fn kill(&mut self, now: Instant, kind: &str, probe: PodProbe, failure: ProbeFailure) {
+    fn kill(&mut self, now: Instant, kind: &'static str, probe: PodProbe, failure: ProbeFailure) {
         let usual = PodProbe::of(probe.check);
         let threshold = probe.failure_threshold;
         let mut fields = vec![(
@@ -338,12 +440,58 @@ impl Server {
         }
         let why = failure.of(kind, &probe);
         self.events.push(Event::PodUnhealthy { why: why.clone() });
-        self.terminate(now, Ending::Unhealthy(why), Some(now + TICK));
+        let own = probe.termination_grace_period.map(|period| Grace { period, of_probe: Some(kind) });
+        self.terminate(now, Ending::Unhealthy(why), Some(now + TICK), own);
+    }
+
+    fn available_from(&self) -> Option<Instant> {
+        Some(self.ready_since? + self.pod?.min_ready.0)
+    }
+
+    /// Whether the pod has been ready for `minReadySeconds`.
+    pub(super) fn is_available(&self, now: Instant) -> bool {
+        self.available_from().is_some_and(|it| it <= now)
+    }
+
+    /// Whether the pod is not available only because the run has just begun. It stands for a pod that has run for long.
+    pub(super) fn is_warming_up(&self, now: Instant) -> bool {
+        let has_been_unready = self.has_been_ready && self.ready_since.is_none();
+        self.ended.is_none() && !has_been_unready && !self.is_available(now)
+    }
+
+    /// Whether a deleted pod is still there. On a machine without power, no kubelet confirms its end.
+    pub(super) fn is_terminating(&self) -> bool {
+        self.is_deleted() || self.dark_since.is_some()
+    }
+
+    fn is_deleted(&self) -> bool {
+        self.termination.as_ref().is_some_and(|it| matches!(it.why, Ending::Deleted(_)))
+    }
+
+    /// Whether the pod has stayed since `then`, and is not being deleted.
+    pub(super) fn is_older_than(&self, then: Instant) -> bool {
+        !self.is_deleted() && matches!(self.existence, Existence::Since(created) if created <= then)
+    }
+
+    /// Whether the pod shows Pending, ContainerCreating or CrashLoopBackOff.
+    pub(super) fn is_stuck(&self, now: Instant) -> bool {
+        let is_late = self.ended.is_some_and(|it| now > it + RESTART);
+        self.container.is_none() && self.dark_since.is_none() && (self.needs_volume || is_late)
     }
 
     /// Whether the kubelet is ending the container, or has yet to start one.
     pub(super) fn is_restarting(&self) -> bool {
         self.pod.is_some() && (self.container.is_none() || self.termination.is_some())
+    }
+
+    /// Why a pod whose container runs is not available.
+    pub(super) fn why_unready(&self, slot: &Slot, view: &ClusterView) -> String {
+        let (kind, prober) =
+            if self.has_started_up { ("readiness", &self.readiness) } else { ("startup", &self.guard) };
+        let failing = self.container.as_ref().zip(prober.as_ref()).and_then(|(container, prober)| {
+            Some(container.failure(&prober.probe, slot, view)?.of(kind, &prober.probe))
+        });
+        failing.unwrap_or_else(|| "the pod does not stay ready".into())
     }
 
     /// Whether the probe that can kill the container would fail now.

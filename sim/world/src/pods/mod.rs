@@ -2,6 +2,8 @@
 //!
 //! - `container`: a server's process as probes see it.
 //! - `kubelet`: one pod: its probes, signals, restarts and back-off.
+//! - `stateful_set`: when a StatefulSet creates a pod, and when it updates one.
+//! - `strimzi`: in which order and under which conditions Strimzi's operator restarts pods.
 //! - `rollout`: rolling updates and drains.
 //! - `settling`: how long the end of a run waits for servers.
 //!
@@ -10,6 +12,8 @@
 
 mod container;
 mod kubelet;
+mod stateful_set;
+mod strimzi;
 mod rollout;
 mod settling;
 
@@ -23,14 +27,22 @@ use trial_model::{
     time::Instant,
     units::{NodeId, NodeRole},
 };
-use trial_scenario::{Scenario, pods::Pods};
+use trial_scenario::{
+    Scenario,
+    broker_configs::controller_config,
+    pods::{PodOperator, Pods},
+};
 use trial_trace::{
     InputKind,
     acted::{ActedSetting, Harm, SettingEffect, SettingScope},
     world_event::{Phase, Stop, WorldEvent},
 };
 
-use self::{kubelet::Server, rollout::Rollout};
+use self::{
+    kubelet::Server,
+    rollout::{Pace, Rollout},
+    strimzi::Roller,
+};
 use super::{NodeIndex, TICK, World};
 
 /// A fault of pods.
@@ -61,6 +73,8 @@ pub enum PodOrder {
 pub(super) struct Kubernetes {
     spec: Pods,
     has_zookeeper: bool,
+    /// `controller.quorum.fetch.timeout.ms` of each controller.
+    fetch_timeouts: BTreeMap<NodeId, Duration>,
     /// By process: a combined node is here as its broker.
     servers: BTreeMap<NodeId, Server>,
     rollouts: Vec<Rollout>,
@@ -83,6 +97,10 @@ fn acted(node: NodeId, key: &str, field: &str, now: Instant) -> ActedSetting {
     }
 }
 
+fn is_voter(process: NodeId, world: &World) -> bool {
+    world.combined.roles(process).any(|it| it.role() == NodeRole::Controller)
+}
+
 impl World {
     /// Gives the servers their pods and their stated data. Must be called before the first instant.
     pub fn use_pods(&mut self, scenario: &Scenario) {
@@ -93,12 +111,18 @@ impl World {
         self.slots.iter_mut().for_each(|it| it.stated_data = topology.log_recovery.map(|it| it.in_model()));
         let spec = topology.pods.as_deref().cloned().unwrap_or_default();
         let nodes = self.slots.iter().map(|it| it.id).filter(|it| it.role() != NodeRole::Client);
+        let fetch_timeouts = nodes
+            .clone()
+            .filter(|it| it.role() == NodeRole::Controller)
+            .map(|it| (it, controller_config(topology, it).controller_quorum_fetch_timeout_ms))
+            .collect();
         let processes = nodes.map(|it| topology.combined_nodes().process_of(it));
         let servers = processes.map(|it| (it, Server::new(it, topology.pod_of(it)))).collect();
         let has_zookeeper = topology.has_zookeeper();
         self.pods = Some(Box::new(Kubernetes {
             spec,
             has_zookeeper,
+            fetch_timeouts,
             servers,
             rollouts: Vec::new(),
             calm_since: None,
@@ -131,7 +155,10 @@ impl World {
         let calm_since = pods.calm_since;
         match *event {
             WorldEvent::NodeStarted { node } if pods.servers.contains_key(&node) => {
-                self.changed_server(node).into_iter().for_each(|it| it.started(now, calm_since.is_some()));
+                let rng = self.slots[self.index_of(node)].stream("probes");
+                if let Some(server) = self.changed_server(node) {
+                    server.started(now, calm_since.is_some(), rng);
+                }
             }
             WorldEvent::NodeStopped { node, how, lost_disk } => {
                 let has_role_left = self.combined.roles(node).any(|it| self.is_alive(self.index_of(it)));
@@ -162,10 +189,18 @@ impl World {
         }
     }
 
-    /// Notes what probes and operators can learn from a broker's step.
+    /// Notes what probes and operators can learn from a server's step.
     pub(super) fn pod_stepped(&mut self, index: NodeIndex, events: &[Event], node: &Node) {
-        let (now, Node::Broker(broker), Some(pods)) = (self.now, node, &mut self.pods) else { return };
-        let Some(server) = pods.servers.get_mut(&self.slots[index].id) else { return };
+        let (now, slot, Some(pods)) = (self.now, &self.slots[index], &mut self.pods) else { return };
+        let Some(server) = pods.servers.get_mut(&self.combined.process_of(slot.id)) else { return };
+        if let Node::Controller(controller) = node {
+            let is_asked = controller.quorum().is_leader() && pods.rollouts.iter().any(Rollout::is_strimzis);
+            server.quorum = match is_asked {
+                true => strimzi::describe(controller.quorum(), slot.clock.now(now)).or(server.quorum.take()),
+                false => None,
+            };
+        }
+        let Node::Broker(broker) = node else { return };
         if events.iter().any(|it| {
             matches!(
                 it,
@@ -220,7 +255,12 @@ impl World {
             }
             PodOrder::Update(down) | PodOrder::Drain(down) => {
                 let nodes = hit.iter().map(|it| it.node).collect();
-                pods.rollouts.push(Rollout::new(id, nodes, order == PodOrder::Drain(down), down));
+                let pace = match pods.spec.operator {
+                    _ if order == PodOrder::Drain(down) => Pace::Drain,
+                    PodOperator::StatefulSet => Pace::StatefulSet,
+                    PodOperator::Strimzi => Pace::Strimzi(Roller::new(self.slots[0].stream("strimzi"))),
+                };
+                pods.rollouts.push(Rollout::new(id, nodes, pace, down, self.now));
             }
         }
     }
@@ -247,8 +287,15 @@ impl World {
             }
         }
         let mut rollouts = std::mem::take(&mut pods.rollouts);
-        rollouts.retain_mut(|it| it.advance(&mut pods, self));
+        // Strimzi reconciles a cluster only once at a time.
+        let mut is_strimzi_busy = false;
+        rollouts.retain_mut(|it| {
+            let goes_on = it.is_strimzis() && is_strimzi_busy || it.advance(&mut pods, self);
+            is_strimzi_busy |= goes_on && it.is_strimzis();
+            goes_on
+        });
         pods.rollouts = rollouts;
+        pods.create_pods(self);
         for server in pods.servers.values_mut() {
             self.report_for_pod(server.node, std::mem::take(&mut server.events));
         }

@@ -1,6 +1,6 @@
 //! Rolling updates and drains: which pod is deleted next, and what that waits for.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use trial_model::{
     event::Event,
@@ -10,29 +10,55 @@ use trial_model::{
 use trial_scenario::pods::{PodOperator, ProbeCheck};
 use trial_trace::acted::{ActedSetting, Adjustment, SettingEffect};
 
-use super::{Kubernetes, acted, kubelet::Server};
-use crate::{Life, World};
+use super::{
+    Kubernetes, acted, is_voter,
+    strimzi::{Roller, Turn},
+};
+use crate::World;
 
-/// How often a rolling update looks at the pods.
+/// How often a StatefulSet looks at its pods.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// `kubectl drain` repeats a rejected eviction after five seconds.
 const EVICT_EVERY: Duration = Duration::from_secs(5);
 
+/// What decides when the next pod is deleted.
+pub(super) enum Pace {
+    Drain,
+    StatefulSet,
+    Strimzi(Roller),
+}
+
 /// A rolling update or a drain that has pods left.
 pub(super) struct Rollout {
     pub(super) id: String,
-    is_drain: bool,
+    pace: Pace,
     down: Duration,
+    began: Instant,
     left: Vec<NodeId>,
     done: Vec<NodeId>,
     /// Why the next pod has to wait.
     obstacle: Option<String>,
+    /// The obstacles that were reported since the last deletion.
+    reported: BTreeSet<String>,
     pub(super) next_try: Instant,
 }
 
 impl Rollout {
-    pub(super) fn new(id: String, left: Vec<NodeId>, is_drain: bool, down: Duration) -> Rollout {
-        Rollout { id, is_drain, down, left, done: Vec::new(), obstacle: None, next_try: Instant::ZERO }
+    pub(super) fn new(id: String, left: Vec<NodeId>, pace: Pace, down: Duration, began: Instant) -> Rollout {
+        let (done, reported) = (Vec::new(), BTreeSet::new());
+        Rollout { id, pace, down, began, left, done, obstacle: None, reported, next_try: began }
+    }
+
+    fn is_drain(&self) -> bool {
+        matches!(self.pace, Pace::Drain)
+    }
+
+    pub(super) fn is_strimzis(&self) -> bool {
+        matches!(self.pace, Pace::Strimzi(_))
+    }
+
+    fn name(&self) -> String {
+        format!("{} `{}`", if self.is_drain() { "drain" } else { "rolling update" }, self.id)
     }
 
     /// How far it has come.
@@ -44,60 +70,68 @@ impl Rollout {
     /// Deletes the pods whose turn it is. Returns whether any is left.
     pub(super) fn advance(&mut self, pods: &mut Kubernetes, world: &World) -> bool {
         let now = world.now;
-        if now < self.next_try {
-            return true;
-        }
-        self.next_try = now + if self.is_drain { EVICT_EVERY } else { LOOK_EVERY };
-        let name = format!("{} `{}`", if self.is_drain { "drain" } else { "rolling update" }, self.id);
-        let mut waiting = None;
-        for node in self.candidates(pods, world) {
-            let obstacle = match pods.spec.operator {
-                _ if self.is_drain => pods.budget_obstacle(node),
-                PodOperator::StatefulSet => pods.stateful_set_obstacle(node, now),
-                PodOperator::Strimzi => pods.strimzi_obstacle(node, self.done.last(), world),
+        // A pod that something else has replaced meanwhile has the new revision, or runs on another machine.
+        self.left.retain(|it| pods.servers[it].is_older_than(self.began));
+        while now >= self.next_try && !self.left.is_empty() {
+            let Pace::Strimzi(roller) = &mut self.pace else {
+                self.try_each(pods, world);
+                break;
             };
-            if let Some(why) = obstacle {
-                waiting.get_or_insert((node, why));
-                continue;
+            match roller.turn(pods, world, &self.left) {
+                Turn::Delete(node) => self.delete(node, pods, world),
+                Turn::Spare { node, why } => self.spare(node, why, pods),
+                Turn::Sleep(until) => self.next_try = until,
             }
-            let hasty = self.hasty_settings(node, pods, world);
-            if let Some(server) = pods.servers.get_mut(&node) {
-                server.acted.extend(hasty);
-                server.delete(now, self.down, name.clone());
-            }
-            self.left.retain(|it| *it != node);
-            self.done.push(node);
         }
-        if let Some((node, why)) = waiting.as_ref().filter(|it| self.obstacle.as_ref() != Some(&it.1))
-            && let Some(server) = pods.servers.get_mut(node)
-        {
-            server.events.push(Event::PodSpared { why: format!("{name} waits: {why}") });
-        }
-        self.obstacle = waiting.map(|it| it.1);
         !self.left.is_empty()
     }
 
-    /// The pods that may be next, in order.
-    fn candidates(&self, pods: &Kubernetes, world: &World) -> Vec<NodeId> {
+    /// One pass of a drain or of a StatefulSet.
+    fn try_each(&mut self, pods: &mut Kubernetes, world: &World) {
         let mut nodes = self.left.clone();
-        match pods.spec.operator {
-            _ if self.is_drain => {}
-            PodOperator::StatefulSet => nodes.reverse(),
-            PodOperator::Strimzi => {
-                let view = world.director.view();
-                let leaders = [view.leading_voter(), view.controller()];
-                let group = |node: &NodeId| {
-                    (
-                        !is_voter(*node, world),
-                        world.combined.roles(*node).any(|it| leaders.contains(&Some(it))),
-                    )
-                };
-                let first = nodes.iter().map(group).min();
-                nodes.retain(|it| Some(group(it)) == first);
-                nodes.sort_by_key(|it| pods.servers[it].ready_since.is_some());
+        if !self.is_drain() {
+            nodes.reverse();
+        }
+        self.next_try = world.now + if self.is_drain() { EVICT_EVERY } else { LOOK_EVERY };
+        let mut waiting = None;
+        for node in nodes {
+            let obstacle = if self.is_drain() {
+                pods.budget_obstacle(node)
+            } else {
+                pods.update_obstacle(node, world.now)
+            };
+            match obstacle {
+                Some(why) => _ = waiting.get_or_insert((node, why)),
+                None => self.delete(node, pods, world),
             }
         }
-        nodes
+        if let Some((node, why)) = waiting {
+            self.spare(node, why, pods);
+        }
+    }
+
+    fn delete(&mut self, node: NodeId, pods: &mut Kubernetes, world: &World) {
+        let hasty = self.hasty_settings(node, pods, world);
+        if let Some(server) = pods.servers.get_mut(&node) {
+            server.acted.extend(hasty);
+            server.delete(world.now, self.down, self.name());
+        }
+        self.left.retain(|it| *it != node);
+        self.done.push(node);
+        self.obstacle = None;
+        self.reported.clear();
+    }
+
+    /// Reports an obstacle once, as an event of a running pod that has yet to be deleted: `node`, if it is one.
+    fn spare(&mut self, node: NodeId, why: String, pods: &mut Kubernetes) {
+        let running = self.left.iter().copied().filter(|it| !pods.servers[it].is_restarting());
+        let reporter = running.min_by_key(|it| *it != node);
+        if let Some(server) = reporter.and_then(|it| pods.servers.get_mut(&it))
+            && self.reported.insert(why.clone())
+        {
+            server.events.push(Event::PodSpared { why: format!("{} waits: {why}", self.name()) });
+        }
+        self.obstacle = Some(why);
     }
 
     /// The settings that let `node` go while an earlier pod of this rollout is missing from the quorum, or from an ISR of both.
@@ -125,7 +159,7 @@ impl Rollout {
         };
         let (budget, check) = (pods.spec.max_unavailable, pod.readiness_probe.map(|it| it.check));
         let mut all = Vec::new();
-        if self.is_drain && budget != Some(1) {
+        if self.is_drain() && budget != Some(1) {
             let it =
                 setting("maxUnavailable", "", budget.map(|it| it.to_string()), Adjustment::To("1".into()));
             all.push(ActedSetting { owner: "topology.pods.max_unavailable".into(), ..it });
@@ -138,17 +172,13 @@ impl Rollout {
                 better,
             ));
         }
-        if !self.is_drain && pods.spec.operator == PodOperator::StatefulSet {
+        if !self.is_drain() && pods.spec.operator == PodOperator::StatefulSet {
             let it =
                 setting("minReadySeconds", "min_ready", Some(pod.min_ready.to_string()), Adjustment::Raise);
             all.push(ActedSetting { is_default: pod.min_ready.0.is_zero(), ..it });
         }
         all
     }
-}
-
-fn is_voter(process: NodeId, world: &World) -> bool {
-    world.combined.roles(process).any(|it| it.role() == NodeRole::Controller)
 }
 
 impl Kubernetes {
@@ -165,43 +195,6 @@ impl Kubernetes {
         (unready.len() >= most as usize).then(|| {
             let other = unready.first().map(|it| format!(", and {it} is not ready")).unwrap_or_default();
             format!("the PodDisruptionBudget has maxUnavailable {most}{other}")
-        })
-    }
-
-    /// With `podManagementPolicy: OrderedReady`, all pods of the set must be available, also the one to replace.
-    fn stateful_set_obstacle(&self, node: NodeId, now: Instant) -> Option<String> {
-        self.servers.values().filter(|it| it.node.role() == node.role()).find_map(|it| match it.ready_since {
-            None => Some(format!("{} is not ready", it.node)),
-            Some(since) => (now.since(since) < it.pod?.min_ready.0)
-                .then(|| format!("{} has not been ready for minReadySeconds", it.node)),
-        })
-    }
-
-    /// The conditions of Strimzi's `KafkaRoller`.
-    fn strimzi_obstacle(&self, node: NodeId, previous: Option<&NodeId>, world: &World) -> Option<String> {
-        if let Some(previous) = previous.filter(|it| self.servers[*it].ready_since.is_none()) {
-            return Some(format!("{previous} is not ready"));
-        }
-        let server = &self.servers[&node];
-        // A pod without a container is stuck, and is replaced without further questions.
-        let container = server.container.as_ref()?;
-        if container.work.is_some() && !container.has_served {
-            return Some(format!("{node} is in log recovery"));
-        }
-        let voters = || self.servers.values().filter(|it| is_voter(it.node, world));
-        let stays = |it: &&Server| {
-            it.node != node && !it.is_restarting() && world.slots[world.index_of(it.node)].life == Life::Up
-        };
-        // A quorum of one or two cannot be rolled without a gap.
-        let all = voters().count();
-        if is_voter(node, world) && voters().filter(stays).count() < (all / 2 + 1).min(all - 1) {
-            return Some(format!("the quorum needs {node}"));
-        }
-        server.min_isr.iter().find_map(|(id, least)| {
-            let it = world.director.view().partition(*id).filter(|it| it.replicas.len() > *least)?;
-            (it.isr.contains(node) && it.isr.len() <= *least).then(|| {
-                format!("{} needs {node} for min.insync.replicas={least}", world.names.partition_name(*id))
-            })
         })
     }
 }

@@ -39,12 +39,15 @@ pub(super) fn check(it: &mut Checker<'_>) {
     for (role, pod) in [("brokers", pods.brokers), ("controllers", pods.controllers)] {
         let Some(pod) = pod else { continue };
         check_pod(it, pod, role == "brokers", at.key(role));
-        if pods.operator == PodOperator::Strimzi && !pod.min_ready.0.is_zero() {
-            it.report_at(
-                at.key(role).key("min_ready"),
-                "Strimzi has no `min_ready`",
-                "only for the operator \"statefulset\"",
-            );
+        let of_stateful_set = [
+            ("min_ready", !pod.min_ready.0.is_zero()),
+            ("pod_management_policy", pod.pod_management_policy.is_some()),
+        ];
+        for (key, is_set) in of_stateful_set {
+            if is_set && pods.operator == PodOperator::Strimzi {
+                let title = format!("Strimzi has no `{key}`");
+                it.report_at(at.key(role).key(key), title, "only for the operator \"statefulset\"");
+            }
         }
     }
 }
@@ -94,6 +97,15 @@ fn check_pod(it: &mut Checker<'_>, pod: Pod, is_broker: bool, at: JsonLocation<'
                 format!("Kubernetes rejects this `{key}`"),
                 "must be 1",
             );
+        }
+        match probe.termination_grace_period {
+            Some(_) if key == "readiness_probe" => it.report_at(
+                at.key("termination_grace_period"),
+                "Kubernetes rejects this `readiness_probe`",
+                "only a startup or liveness probe has a grace period",
+            ),
+            Some(grace) => check_time(it, "termination_grace_period", grace, 1, at),
+            None => {}
         }
         if probe.check == ProbeCheck::InSync && !is_broker {
             it.report_at(at.key("check"), "a controller is in no ISR", "use \"request\" or \"tcp\"");

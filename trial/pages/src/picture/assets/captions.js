@@ -12,7 +12,7 @@ const FAULT_WORDS = [
   ['slow', 'Something gets slow'],
 ];
 /** What Kubernetes does to a pod, by the kind of its fact. The reason follows. @type {Record<string, string>} */
-const POD_WORDS = { 'pod.unready': 'is not ready', 'pod.unhealthy': 'gets SIGTERM', 'pod.kill': 'gets SIGKILL', 'pod.delete': 'is deleted', 'pod.spare': 'may not be deleted yet' };
+const POD_WORDS = { 'pod.unready': 'is not ready', 'pod.unhealthy': 'gets SIGTERM', 'pod.kill': 'gets SIGKILL', 'pod.delete': 'is deleted', 'pod.spare': 'has to wait' };
 /** Why a log has become shorter, in the order of `Shortening` in logs.rs. @type {((records: string) => string)[]} */
 const SHORTENING_WORDS = [records => `removes ${records} by truncating its log`, records => `starts with ${records} fewer: its disk does not have them`, records => `deletes its replica, with ${records}`];
 /** A producer that has had no answer for this long has waited. */
