@@ -76,7 +76,12 @@ impl ExistingCluster {
             self.note(
                 "the controllers of KRaft are left out: Trial does not simulate the migration from ZooKeeper",
             );
-            self.nodes.retain(|node| node.is_broker);
+            let controllers: Vec<ExistingNode> = self.nodes.extract_if(.., |node| !node.is_broker).collect();
+            self.pods.retain(|pod| pod.is_broker || controllers.iter().all(|it| it.name != pod.name));
+            self.nodes.iter_mut().for_each(|node| node.is_controller = false);
+            for probe in self.pods.iter_mut().flat_map(|it| &mut it.probes).flatten() {
+                probe.check = probe.check.trim_start_matches("controller_");
+            }
         }
         let is_dynamic = |it: &ExistingNode| {
             has(it, "controller.quorum.bootstrap.servers") && !has(it, "controller.quorum.voters")
@@ -164,13 +169,16 @@ impl ExistingCluster {
                     .find(|it| it.is_broker)
                     .and_then(|node| node.get(&key))
                     .map(str::to_owned);
+                let is_known = first.is_some() || !self.unread.may_have(&key);
                 let set = first.or_else(|| BrokerConfig::default().get(&key)).unwrap_or_default();
                 let Some(actual) = actual.filter(|actual| actual.to_string() != set) else { continue };
                 if self.nodes.is_empty() {
                     self.nodes.push(ExistingNode { is_broker: true, count: 1, ..ExistingNode::default() });
                 }
                 let what = if actual == 1 { what.trim_end_matches('s') } else { what };
-                self.note(format!("{name} has {actual} {what}, although `{key}` is {set}. The scenario has what the topic has"));
+                if is_known {
+                    self.note(format!("{name} has {actual} {what}, although `{key}` is {set}. The scenario has what the topic has"));
+                }
                 let setting = WrittenSetting::new(&Place::default(), &key, &actual.to_string());
                 self.nodes.iter_mut().for_each(|node| node.settings.push(setting.clone()));
             }

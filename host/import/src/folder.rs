@@ -8,6 +8,7 @@ use std::{
 use crate::{
     ExistingCluster, ExistingNode, Place, PropertiesError,
     files::{Budget, MOST_FILES, label_in, text_of, with_line_feeds},
+    helm::HelmRelease,
     kind::FileContent,
     kubernetes::{
         self, CHOOSE,
@@ -220,6 +221,12 @@ impl FolderReader<'_> {
             if installs_chart(it) { Some(BrokerSource::HelmValues) } else { broker_source(it, budget) }
         };
         let named = self.named.iter().filter_map(source).min();
+        // Named values may switch the chart on. If nothing else describes brokers, the import says why the chart does not.
+        if named.is_none() && files.iter().any(|it| source(it).is_some() && !is_switched_off(it)) {
+            for it in files.extract_if(.., |it| is_switched_off(it)) {
+                self.skip("their chart of Kafka is switched off", &it.path);
+            }
+        }
         let best = named.or(files.iter().filter_map(source).min());
         if best == Some(BrokerSource::Manifests) {
             let is_copied = |it: &&mut SourceFile| {
@@ -292,6 +299,13 @@ impl FolderReader<'_> {
             }
         }
     }
+}
+
+fn is_switched_off(file: &SourceFile) -> bool {
+    let FileContent::HelmValues(values) = &file.content else { return false };
+    let mut release = HelmRelease::default();
+    release.add(values, &file.path);
+    release.switched_off().is_some()
 }
 
 fn has_a_part(file: &SourceFile, is_about_kafka: bool) -> bool {

@@ -31,6 +31,7 @@ mod described;
 mod running;
 
 // What Trial makes of it.
+mod unread;
 mod complete;
 mod version;
 mod security;
@@ -48,6 +49,7 @@ pub use running::{Addresses, ask, ask_as};
 pub use security::{ExistingSecurity, client_security, security_settings};
 pub use sorted::{ClusterSettings, LeftOut, LeftOutSetting, Settings};
 pub use sources::{ImportOptions, is_compose_project};
+pub use unread::UnreadSettings;
 pub use version::KafkaVersion;
 
 /// A cluster as its files or its brokers describe it.
@@ -79,6 +81,8 @@ pub struct ExistingCluster {
     pub producer: Option<Vec<WrittenSetting>>,
     /// The settings of its consumers, if a source is about them.
     pub consumer: Option<Vec<WrittenSetting>>,
+    /// The settings that its brokers may have beside those of `nodes`.
+    pub unread: UnreadSettings,
     /// Remarks for the user, one sentence each.
     pub notes: Vec<String>,
 }

@@ -4,6 +4,7 @@ use crate::{ExistingCluster, ExistingNode, PropertiesError, shown, yaml::Value};
 
 /// Kubernetes' names, in the order of [`ExistingPod::probes`].
 pub(crate) const PROBES: [&str; 3] = ["startupProbe", "livenessProbe", "readinessProbe"];
+const GRACE: &str = "terminationGracePeriodSeconds";
 const LARGEST_NUMBER: u32 = i32::MAX as u32;
 
 /// The pods of a StatefulSet or a node pool.
@@ -22,6 +23,8 @@ pub struct ExistingPod {
     pub grace_seconds: Option<u32>,
     /// `minReadySeconds`.
     pub min_ready_seconds: Option<u32>,
+    /// Whether a pod is created only when the earlier ones of the set are ready, as with `podManagementPolicy: OrderedReady`.
+    pub is_ordered: bool,
     /// What its PodDisruptionBudget allows.
     pub max_unavailable: Option<u32>,
     /// The bytes of each data volume whose size is known.
@@ -43,6 +46,8 @@ pub struct ExistingProbe {
     pub failure_threshold: u32,
     /// `successThreshold`.
     pub success_threshold: u32,
+    /// Its own `terminationGracePeriodSeconds`.
+    pub grace_seconds: Option<u32>,
 }
 
 /// A field with seconds or a count.
@@ -52,7 +57,15 @@ pub(crate) fn number(of: Option<&Value>, key: &str) -> Result<Option<u32>, Prope
 
 impl ExistingProbe {
     pub(crate) fn new(check: &'static str, initial_delay: u32, timeout: u32, failure_threshold: u32) -> Self {
-        ExistingProbe { check, initial_delay, period: 10, timeout, failure_threshold, success_threshold: 1 }
+        ExistingProbe {
+            check,
+            initial_delay,
+            period: 10,
+            timeout,
+            failure_threshold,
+            success_threshold: 1,
+            grace_seconds: None,
+        }
     }
 
     /// Takes the numbers that are written. As in Kubernetes, 0 stands for its default.
@@ -67,6 +80,9 @@ impl ExistingProbe {
             if let Some(number) = number(written, key)? {
                 *field = if number == 0 { default } else { number };
             }
+        }
+        if let Some(grace) = written.and_then(|it| it.get(GRACE)) {
+            self.grace_seconds = grace.count(&format!("`{GRACE}` of a probe"), 1, LARGEST_NUMBER)?;
         }
         Ok(self)
     }
@@ -121,6 +137,30 @@ impl ExistingPod {
         ExistingPod { name: node.name.clone(), is_broker: node.is_broker, ..ExistingPod::default() }
     }
 
+    /// Takes the `podManagementPolicy` of a StatefulSet with the pods of `node`. `is_ordered` is its default.
+    pub(crate) fn take_policy(
+        &mut self,
+        node: &ExistingNode,
+        policy: Option<&Value>,
+        is_ordered: bool,
+    ) -> Result<(), PropertiesError> {
+        let is_ordered = match policy.and_then(|it| Some((it, it.text_at(&[])?))) {
+            None => is_ordered,
+            Some((_, "OrderedReady")) => true,
+            Some((_, "Parallel")) => false,
+            Some((value, other)) => {
+                let why = format!(
+                    "`{}` is no podManagementPolicy: expected OrderedReady or Parallel",
+                    shown(other)
+                );
+                return Err(value.place().error(why));
+            }
+        };
+        // Sets of one pod each do not wait for each other.
+        self.is_ordered = is_ordered && node.count > 1;
+        Ok(())
+    }
+
     /// Adds a volume whose size is a quantity of Kubernetes.
     pub(crate) fn add_volume(&mut self, size: Option<&Value>) -> Result<(), PropertiesError> {
         let Some((size, text)) = size.and_then(|it| Some((it, it.text_at(&[])?))) else { return Ok(()) };
@@ -158,16 +198,10 @@ pub(crate) fn max_unavailable(budget: Option<&Value>, pods: u32) -> Result<Optio
 
 impl ExistingCluster {
     /// Notes where a StatefulSet updates its pods in another way than a scenario. `strategy` is its `updateStrategy`.
-    pub(crate) fn note_updates(
-        &mut self,
-        node: &ExistingNode,
-        policy: Option<&str>,
-        strategy: Option<&Value>,
-    ) {
+    pub(crate) fn note_updates(&mut self, node: &ExistingNode, strategy: Option<&Value>) {
         let field = |path: &[&str]| strategy.and_then(|it| it.text_at(path));
         let all = [
-            ("podManagementPolicy", policy.filter(|_| node.count > 1), "OrderedReady"),
-            ("updateStrategy", field(&["type"]), "RollingUpdate"),
+            ("updateStrategy", field(&["type"]).or(field(&[])), "RollingUpdate"),
             ("partition", field(&["rollingUpdate", "partition"]), "0"),
             ("maxUnavailable", field(&["rollingUpdate", "maxUnavailable"]), "1"),
         ];
@@ -175,7 +209,7 @@ impl ExistingCluster {
             value.filter(|it| *it != simulated).map(|it| format!("{key}={it}"))
         });
         let what = format!(
-            "`rolling_update` replaces a pod of `{}` only while all are ready. Not simulated",
+            "`rolling_update` replaces all pods of `{}`, one at a time. Not simulated",
             shown(&node.name)
         );
         self.note_all(&what, others);

@@ -106,6 +106,31 @@ impl ExistingCluster {
         self.security.of_chart.0.iter().chain(own).collect()
     }
 
+    /// Removes the listeners whose protocols are among the settings that are not read.
+    fn without_unknown_listeners(
+        &self,
+        mut all: trial_secure::Settings,
+        notes: &mut Vec<String>,
+    ) -> trial_secure::Settings {
+        if !self.unread.may_have("listener.security.protocol.map") {
+            return all;
+        }
+        let mut unknown = all.listeners().all;
+        unknown.retain(|name| all.of_listener(Some(name)).get("security.protocol").is_none());
+        if unknown.is_empty() {
+            return all;
+        }
+        let is_known =
+            |it: &&str| !unknown.contains(&it.split("://").next().unwrap_or(it).trim().to_uppercase());
+        for key in ["listeners", "advertised.listeners", "inter.broker.listener.name"] {
+            let kept = all.0.remove(key).map(|it| Vec::from_iter(it.split(',').filter(is_known)).join(","));
+            all.0.extend(kept.filter(|it| !it.is_empty()).map(|it| (key.to_owned(), it)));
+        }
+        notes
+            .push(format!("listeners whose protocol is not known are left out: {}", super::listed(&unknown)));
+        all
+    }
+
     /// Takes the listeners that are not known yet from the settings of a broker and of a controller.
     fn add_listeners(
         &self,
@@ -195,7 +220,7 @@ impl ExistingCluster {
     pub(super) fn whole_security(&self, notes: &mut Vec<String>) -> Option<ExistingSecurity> {
         let mut security = self.security.clone();
         let all = self.security_of(self.nodes.iter().find(|it| it.is_broker).or(self.nodes.first()));
-        self.add_listeners(&all, &mut security, notes);
+        self.add_listeners(&self.without_unknown_listeners(all.clone(), notes), &mut security, notes);
         self.add_client_security(&mut security.listeners[0], notes);
         let read = self.nodes.iter().flat_map(|node| node.settings.iter().map(move |it| (node, it)));
         let differing = read.filter(|(node, it)| {
@@ -248,6 +273,7 @@ impl ExistingCluster {
             notes.extend(match security.config.get("super.users") {
 Some(users) if users.contains("User:ANONYMOUS") => None,
 Some(_) => Some("the controllers' listener does not authenticate, and `super.users` lacks User:ANONYMOUS: several controllers cannot elect a leader".to_owned()),
+None if self.unread.may_have("super.users") => Some("`super.users` is not known. Here the servers are super users".to_owned()),
 None => Some("`super.users` is not set. Here the servers are super users".to_owned()),
 });
         }

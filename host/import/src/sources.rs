@@ -103,7 +103,7 @@ impl SourceFile {
             document.filter(is_values).map(FileContent::HelmValues).ok_or(error)
         })?;
         if matches!(content, FileContent::HelmValues(_)) && !may_be_values {
-            helm::version_beside(path, label.as_deref())?;
+            helm::ParentChart::beside(path, label.as_deref())?;
         }
         Ok(SourceFile {
             text,
@@ -291,13 +291,7 @@ fn describe(
             FileContent::Variables => groups.variables.push(source),
             FileContent::Compose(documents) => groups.compose.push((source, documents.clone())),
             FileContent::Kubernetes(documents) => groups.kubernetes.extend(documents.iter().cloned()),
-            FileContent::HelmValues(values) => {
-                groups.helm.values.push(Rc::clone(values));
-                if source.path.is_file() {
-                    groups.helm.version =
-                        groups.helm.version.or(helm::version_beside(&source.path, label).unwrap_or_default());
-                }
-            }
+            FileContent::HelmValues(values) => groups.helm.add(values, &source.path),
             FileContent::DescribedTopics => described::add_topics(text, label, &mut cluster)?,
             FileContent::OfImage(settings) => groups.of_image = settings,
             FileContent::Jaas => cluster.security.add_jaas_users(text),
@@ -342,7 +336,14 @@ fn describe(
         groups.helm.values.extend(release.values);
         groups.helm.version = release.version.or(groups.helm.version);
     }
-    if !groups.helm.values.is_empty() {
+    if let Some(switch) = groups.helm.switched_off() {
+        if sources.iter().all(|it| matches!(it.content, FileContent::HelmValues(_))) {
+            return Err(switch.error(
+                "this switches the chart of Kafka off: expected a further file of values that switches it on",
+            ));
+        }
+        cluster.note(format!("{switch}: the chart of Kafka is switched off, so its values are left out"));
+    } else if !groups.helm.values.is_empty() {
         groups.helm.version = options.chart_version.or(groups.helm.version);
         commands.extend(helm::describe(&groups.helm, budget, &mut cluster)?);
         described_by.push("Helm values");

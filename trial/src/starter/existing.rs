@@ -94,6 +94,7 @@ fn described(
     if combines && settings.consumer.as_ref().is_some_and(starts_at_end) {
         notes.push("the consumers skip the records from before their first assignment: auto.offset.reset is latest, Kafka's default".into());
     }
+    let assumed = fit_internal_topics(cluster, &mut settings, &mut notes);
     let settings = &settings;
     let mut plan = Plan::new(cluster, settings, &mut notes);
     if !combines {
@@ -114,6 +115,7 @@ fn described(
     let all = all.chain(&settings.producer).chain(&settings.consumer);
     let is_setting = |key: &&String| {
         !["kafka.version", "metadata.version", FIRST_VOTERS, FIRST_ELECTION].contains(&key.as_str())
+            && !assumed.contains(&key.as_str())
     };
     let keys: BTreeSet<&String> = all.flat_map(Settings::keys).filter(is_setting).collect();
     let voters = match cluster.zookeeper {
@@ -141,6 +143,33 @@ fn described(
     parts.extend((plan.combined > 0).then(|| counted(plan.combined as usize, "combined node")));
     parts.extend(pods::summary(cluster));
     DescribedScenario { text: write(plan, &notes), summary: parts.join(", "), notes }
+}
+
+/// Kafka's defaults for its internal topics need three brokers. A smaller cluster sets other values, and these may be among the
+/// settings that are not read. Returns the keys that get an assumed value.
+fn fit_internal_topics(
+    cluster: &ExistingCluster,
+    settings: &mut ClusterSettings,
+    notes: &mut Vec<String>,
+) -> Vec<&'static str> {
+    let brokers = Plan::new(cluster, settings, &mut Vec::new()).brokers;
+    let mut keys = vec![
+        "offsets.topic.replication.factor",
+        "transaction.state.log.replication.factor",
+        "transaction.state.log.min.isr",
+    ];
+    keys.retain(|key| {
+        let is_set = settings.each_broker.iter().chain([&settings.brokers]).any(|it| it.contains_key(*key));
+        !is_set && cluster.unread.may_have(key) && number(&settings.brokers, key) > brokers
+    });
+    settings.brokers.extend(keys.iter().map(|key| (key.to_string(), brokers.to_string())));
+    if !keys.is_empty() {
+        notes.push(format!(
+            "not known, and assumed to be {brokers}, because Kafka's defaults need more brokers: {}",
+            keys.join(", ")
+        ));
+    }
+    keys
 }
 
 impl<'a> Plan<'a> {

@@ -24,6 +24,10 @@ fn max_unavailable(cluster: &ExistingCluster) -> Option<u32> {
     of_role(cluster, true).next()?.max_unavailable
 }
 
+fn policy(pod: &ExistingPod) -> &'static str {
+    if pod.is_ordered { "OrderedReady" } else { "Parallel" }
+}
+
 /// The parts of the summary.
 pub(super) fn summary(cluster: &ExistingCluster) -> impl Iterator<Item = String> {
     let pods = (!cluster.pods.is_empty()).then(|| "pods".to_owned());
@@ -47,6 +51,18 @@ pub(super) fn notes(cluster: &ExistingCluster) -> Vec<String> {
         let others = of_role(cluster, is_broker).filter(|it| facts(it) != facts(first));
         note(
             format!("the probes and the grace period of {} stand for those of", name(first)),
+            others.map(name).collect(),
+        );
+    }
+    for is_broker in [true, false] {
+        let Some(first) = of_role(cluster, is_broker).next() else { continue };
+        let others = of_role(cluster, is_broker).skip(1).filter(|it| it.is_ordered || first.is_ordered);
+        note(
+            format!(
+                "one StatefulSet with podManagementPolicy {} stands for {} and for",
+                policy(first),
+                name(first)
+            ),
             others.map(name).collect(),
         );
     }
@@ -98,6 +114,9 @@ pub(super) fn write(out: &mut String, cluster: &ExistingCluster, has_dedicated_c
             let Some(probe) = probe else { continue };
             line(out, 4, &format!("\"{key}\": {{ {} }},", probe_fields(probe)));
         }
+        if !first.is_strimzis {
+            line(out, 4, &format!("\"pod_management_policy\": \"{}\",", policy(pod)));
+        }
         if let Some(seconds) = pod.min_ready_seconds.filter(|it| *it > 0) {
             line(out, 4, &format!("\"min_ready\": \"{seconds}s\","));
         }
@@ -116,9 +135,8 @@ fn probe_fields(probe: ExistingProbe) -> String {
         ("timeout", seconds(probe.timeout)),
         ("failure_threshold", json!(probe.failure_threshold)),
     ];
-    fields(
-        all.into_iter().chain(
-            (probe.success_threshold > 1).then(|| ("success_threshold", json!(probe.success_threshold))),
-        ),
-    )
+    let successes =
+        (probe.success_threshold > 1).then(|| ("success_threshold", json!(probe.success_threshold)));
+    let grace = probe.grace_seconds.map(|it| ("termination_grace_period", seconds(it)));
+    fields(all.into_iter().chain(successes).chain(grace))
 }

@@ -244,7 +244,7 @@ impl<'a> Container<'a> {
         if let Some((options, place)) = start {
             for (key, value) in options.all("--override").map(|it| it.split_once('=').unwrap_or((it, ""))) {
                 match key.contains(UNKNOWN) {
-                    true => cluster.note(format!(
+                    true => cluster.note_unread(format!(
                         "{place}: `--override {}` is not read: {} is known only when it runs",
                         shown(&key.replace(UNKNOWN, "")),
                         unknown_part("", &format!("{key}={value}"))
@@ -263,7 +263,8 @@ impl<'a> Container<'a> {
         for (command, is_understood) in edited.commands {
             let (place, program) = (&command.place, shown(program_name(&command.words[0])));
             if !is_understood || !is_written {
-                cluster.note(format!("{place}: what `{program}` does to a file of settings is not read"));
+                cluster
+                    .note_unread(format!("{place}: what `{program}` does to a file of settings is not read"));
             } else if command.is_conditional {
                 cluster.note(format!("{place}: `{program}` counts, although it runs only under a condition"));
             }
@@ -307,18 +308,23 @@ impl<'a> Container<'a> {
             .iter()
             .any(|end| it.key.ends_with(end));
             if it.key.contains(UNKNOWN) {
-                cluster
-                    .note(format!("{}: a line of settings is known only when the container runs", it.place));
+                cluster.note_unread(format!(
+                    "{}: a line of settings is known only when the container runs",
+                    it.place
+                ));
             } else if !it.value.contains(UNKNOWN) || is_address || !variables::is_kafkas(&it.key) {
                 known.push(WrittenSetting { value: it.value.replace(UNKNOWN, ""), ..it });
             } else if it.key == "broker.rack" {
                 cluster.has_unnamed_racks = true;
             } else {
-                cluster.note(format!(
-                    "{}: {} is not read: its value is known only when the container runs",
-                    it.place,
-                    shown(&it.name)
-                ));
+                cluster.note_unread_value(
+                    &it.key,
+                    format!(
+                        "{}: {} is not read: its value is known only when the container runs",
+                        it.place,
+                        shown(&it.name)
+                    ),
+                );
             }
         }
         Ok(known)
@@ -360,7 +366,7 @@ impl<'a> Container<'a> {
             MountedFile::NotMounted => Ok(None),
             MountedFile::Found(file) => lines::properties(&file.text, Some(&file.name)).map(Some),
             MountedFile::Missing(name) => {
-                cluster.note(format!(
+                cluster.note_unread(format!(
                     "{} is mounted, but cannot be read: its settings are missing",
                     shown(&name)
                 ));
@@ -415,7 +421,7 @@ impl<'a> Container<'a> {
             return Ok(template);
         }
         if of_image.is_none() {
-            cluster.note(format!("{place}: {name} is not among your files: its settings are missing"));
+            cluster.note_unread(format!("{place}: {name} is not among your files: its settings are missing"));
         }
         Ok(of_image.unwrap_or_default())
     }
@@ -481,7 +487,7 @@ impl<'a> Container<'a> {
             _ => {
                 if !service.image.is_empty() {
                     let image = shown(&service.image);
-                    cluster.note(format!(
+                    cluster.note_unread(format!(
                         "the image {image} is not known: settings that it makes itself are missing"
                     ));
                 }
@@ -501,8 +507,10 @@ impl<'a> Container<'a> {
             ));
         }
         if service.is_built {
-            cluster
-                .note(format!("`{}` is built: what its Dockerfile sets is not read", shown(&service.name)));
+            cluster.note_unread(format!(
+                "`{}` is built: what its Dockerfile sets is not read",
+                shown(&service.name)
+            ));
         }
         let is_set = |key: &str| base.iter().chain(&settings).any(|it| it.key == key);
         if self.image.family == ImageFamily::Bitnami

@@ -190,6 +190,9 @@ fn note_logs_outside(service: &Service, node: &ExistingNode, cluster: &mut Exist
                 .any(|it| path.trim_end_matches('/').ends_with(*it))
     });
     let (Some((volume, _)), Some(dirs)) = (for_data, log_dirs(service, node)) else { return };
+    if node.get("log.dirs").is_none() && cluster.unread.may_have("log.dirs") {
+        return;
+    }
     for dir in dirs.split(',').map(str::trim) {
         if !dir.is_empty() && !volumes.keys().any(|it| Path::new(dir).starts_with(it)) {
             cluster.note(format!(
@@ -253,6 +256,7 @@ pub(crate) fn note_unread(container: &Container<'_>, is_node: bool, cluster: &mu
             script.place,
             shown(&script.words[0].replace(crate::shell::UNKNOWN, ""))
         ));
+        cluster.unread.has_any_key |= is_node;
         is_explained = true;
     }
     if service.mentions_topics && !creates {

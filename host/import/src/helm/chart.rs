@@ -1,9 +1,9 @@
 //! The version of Bitnami's chart: what it changes, and which one a file of values is for.
 
-use std::{fmt, path::Path, str::FromStr};
+use std::{fmt, str::FromStr};
 
 use super::{OF_OLD_CHART, Values};
-use crate::{ExistingCluster, KafkaVersion, PropertiesError, shown, text_of, yaml};
+use crate::{ExistingCluster, KafkaVersion};
 
 /// A version of a Helm chart. A number that is left out is the highest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -162,38 +162,5 @@ impl ChartVersion {
         cluster.note_all(&format!("without effect, because chart {chart} does not have these values"), set);
         values.ignored = ignored;
         chart
-    }
-}
-
-/// Whether Trial reads the values of a chart with this name or path.
-pub(crate) fn is_known_chart(name: &str) -> bool {
-    ["kafka", "cp-kafka", "cp-helm-charts"].contains(&name.rsplit('/').next().unwrap_or(name))
-}
-
-/// The version of Kafka's chart, by the `Chart.yaml` beside a file of values. Fails for a chart with templates of its own.
-pub(crate) fn version_beside(
-    values: &Path,
-    label: Option<&str>,
-) -> Result<Option<ChartVersion>, PropertiesError> {
-    let text = |name: &str| {
-        Some(values.with_file_name(name)).filter(|it| it.is_file()).and_then(|it| text_of(&it).ok())
-    };
-    let document = |name: &str| yaml::lenient_documents(&text(name)?, None).ok()?.pop();
-    let Some(chart) = document("Chart.yaml") else { return Ok(None) };
-    let lists =
-        Vec::from_iter(["Chart.lock", "Chart.yaml", "requirements.yaml"].into_iter().filter_map(document));
-    let is_known = |it: &yaml::Value| it.text_at(&["name"]).is_some_and(is_known_chart);
-    let is_copy =
-        text("Chart.yaml").is_some_and(|text| ["bitnami", "onfluent"].iter().any(|it| text.contains(it)));
-    let dependency = lists.iter().flat_map(|it| it.items_at(&["dependencies"])).find(|it| is_known(it));
-    match dependency.or((is_copy && is_known(&chart)).then_some(&chart)) {
-        Some(found) => Ok(found.text_at(&["version"]).and_then(|it| it.parse().ok())),
-        None if values.ends_with("values.yaml") && values.with_file_name("templates").is_dir() => {
-            let name = shown(chart.text_at(&["name"]).unwrap_or_default());
-            Err(crate::Place::new(label, 1).error(format!(
-                "the chart `{name}` has templates of its own: expected the output of `helm template`"
-            )))
-        }
-        None => Ok(None),
     }
 }

@@ -3,13 +3,14 @@
 //! Values do not say which chart they are for. The charts' names hardly overlap, so one reader takes them all.
 
 mod chart;
+mod release;
 mod security;
 mod pods;
 
-use std::{cell::RefCell, collections::BTreeSet, path::Path, rc::Rc};
+use std::{cell::RefCell, collections::BTreeSet, path::Path};
 
 pub use chart::ChartVersion;
-pub(crate) use chart::{is_known_chart, version_beside};
+pub(crate) use release::{HelmRelease, ParentChart, is_known_chart, switch};
 
 use super::{
     ExistingCluster, ExistingNode, ExistingTopic, ExistingZooKeeper, KafkaVersion, Place, PropertiesError,
@@ -82,47 +83,46 @@ fn at<'a>(values: &'a Value, path: &str) -> Option<&'a Value> {
     values.at(&path.split('.').collect::<Vec<_>>()).filter(|value| !value.is_null())
 }
 
-/// The values of the chart of Kafka: the whole document, or those of a subchart. `None` if it has none.
-pub(super) fn chart_values(document: &Value) -> Option<&Value> {
-    let is_of_chart = |values: &Value, is_named: bool| {
-        let has = |path: &str| at(values, path).is_some();
-        let image = ["image.repository", "image"].iter().find_map(|path| at(values, path)?.text());
-        let has_image = image.is_some_and(|image| Image::of(image).naming().is_some());
-        let has_count =
-            ["replicaCount", "replicas", "brokers", "controller.replicaCount"].into_iter().any(has);
-        // Values for Strimzi's resources have `version` or `storage`, and other applications have ZooKeeper, too.
-        let is_foreign = has("version") || has("storage") || image.is_some() && !has_image;
-        let is_pool = |it: &Value| {
-            it.entries()
-                .iter()
-                .all(|it| !["ingressClass", "ingressClassResource", "service", "image"].contains(&&*it.key))
-        };
-        let has_pool = has("controller.replicaCount") && at(values, "controller").is_some_and(is_pool);
-        let has_setting = OF_OLD_CHART.iter().any(|it| has(it.0));
-        let tells = TELLING.into_iter().any(has) || has_setting && (has_count || is_named);
-        let sets = |path: &str| {
-            at(values, path)
-                .and_then(Value::text)
-                .is_some_and(|it| it.contains("replica") || it.contains("log."))
-        };
-        tells
-            && !has("kafka.bootstrapServers")
-            && (!is_foreign || has("kraft.enabled") || has("provisioning.topics"))
-            || !is_foreign
-                && (has_pool
-                    || TYPICAL.into_iter().filter(|path| has(path)).count() > 1
-                    || sets("extraConfig")
-                    || has_count && (has_image || is_named || has("zookeeper")))
+/// Whether these are values of a chart of Kafka. `is_named` tells that their key says so.
+fn is_of_chart(values: &Value, is_named: bool) -> bool {
+    let has = |path: &str| at(values, path).is_some();
+    let image = ["image.repository", "image"].iter().find_map(|path| at(values, path)?.text());
+    let has_image = image.is_some_and(|image| Image::of(image).naming().is_some());
+    let has_count = ["replicaCount", "replicas", "brokers", "controller.replicaCount"].into_iter().any(has);
+    // Values for Strimzi's resources have `version` or `storage`, and other applications have ZooKeeper, too.
+    let is_foreign = has("version") || has("storage") || image.is_some() && !has_image;
+    let is_pool = |it: &Value| {
+        it.entries()
+            .iter()
+            .all(|it| !["ingressClass", "ingressClassResource", "service", "image"].contains(&&*it.key))
     };
-    let subchart = ["cp-kafka", "kafka"]
-        .into_iter()
-        .filter_map(|name| document.get(name))
-        .find(|it| is_of_chart(it, true));
-    subchart.or_else(|| is_of_chart(document, false).then_some(document))
+    let has_pool = has("controller.replicaCount") && at(values, "controller").is_some_and(is_pool);
+    let has_setting = OF_OLD_CHART.iter().any(|it| has(it.0));
+    let tells = TELLING.into_iter().any(has) || has_setting && (has_count || is_named);
+    let sets = |path: &str| {
+        at(values, path).and_then(Value::text).is_some_and(|it| it.contains("replica") || it.contains("log."))
+    };
+    tells
+        && !has("kafka.bootstrapServers")
+        && (!is_foreign || has("kraft.enabled") || has("provisioning.topics"))
+        || !is_foreign
+            && (has_pool
+                || TYPICAL.into_iter().filter(|path| has(path)).count() > 1
+                || sets("extraConfig")
+                || has_count && (has_image || is_named || has("zookeeper")))
 }
 
-/// Whether the path says that values are those of Kafka's chart, and they do not contradict it.
+/// The values of the chart of Kafka: the whole document, or those of a subchart. `None` if it has none.
+pub(super) fn chart_values(document: &Value) -> Option<&Value> {
+    let mut subcharts = release::USUAL_PATHS.into_iter().filter_map(|path| at(document, path));
+    subcharts.find(|it| is_of_chart(it, true)).or_else(|| is_of_chart(document, false).then_some(document))
+}
+
+/// Whether the path or the `Chart.yaml` beside it says that values are those of Kafka's chart, and they do not contradict it.
 pub(super) fn is_named_as_values(path: &Path, document: &Value) -> bool {
+    if ParentChart::beside(path, None).ok().flatten().is_some_and(|it| it.has_values_in(document)) {
+        return true;
+    }
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let is_named = ["kafka-values", "values-kafka"].contains(&&*stem.replace(['_', '.'], "-"))
         || stem == "values" && path.parent().is_some_and(|it| it.ends_with("kafka"));
@@ -141,14 +141,6 @@ pub(super) fn is_named_as_values(path: &Path, document: &Value) -> bool {
         ]
         .iter()
         .any(|it| document.get(it).is_some())
-}
-
-/// An installation of a chart.
-#[derive(Default)]
-pub(super) struct HelmRelease {
-    /// Its documents of values. A later one wins.
-    pub(super) values: Vec<Rc<Value>>,
-    pub(super) version: Option<ChartVersion>,
 }
 
 /// The values of several files. A later file wins.
@@ -183,7 +175,7 @@ impl<'a> Values<'a> {
     }
 
     pub(super) fn flag(&self, path: &str) -> Option<bool> {
-        self.text(path).map(|text| ["true", "yes", "on"].contains(&&*text.to_ascii_lowercase()))
+        self.text(path).map(|_| self.get(path).and_then(switch) == Some(true))
     }
 
     fn count(&self, path: &str, least: u32, most: u32) -> Result<Option<u32>, PropertiesError> {
@@ -211,7 +203,11 @@ impl<'a> Values<'a> {
                 .collect();
         }
         for template in all.extract_if(.., |it| it.key.contains("{{") || it.value.contains("{{")) {
-            cluster.note(format!("{}: a template is not read", template.place));
+            let text = format!("{}: a template is not read", template.place);
+            match template.key.contains("{{") {
+                true => cluster.note_unread(text),
+                false => cluster.note_unread_value(&template.key, text),
+            }
         }
         Ok(all)
     }
@@ -225,7 +221,10 @@ impl<'a> Values<'a> {
             let name = item.text_at(&["name"]).unwrap_or_default().to_owned();
             match item.text_at(&["value"]).filter(|value| !value.contains("{{") && !value.contains("$(")) {
                 Some(value) => all.push(Variable { place: item.place(), name, value: value.to_owned() }),
-                None => cluster.note(format!("{}: the value of {name} is not in this file", item.place())),
+                None => cluster.note_unread_value(
+                    &name,
+                    format!("{}: the value of {name} is not in this file", item.place()),
+                ),
             }
         }
         all
@@ -284,27 +283,23 @@ pub(super) fn describe(
     budget: &Budget,
     cluster: &mut ExistingCluster,
 ) -> Result<Vec<ShellCommand>, PropertiesError> {
-    let documents = &release.values;
-    let files = documents
-        .iter()
-        .map(|it| chart_values(it).or(it.get("cp-kafka")).or(it.get("kafka")).unwrap_or(it))
-        .collect();
+    let release::InstalledChart { files, outer, version, is_cp_kafka } = release.installed(cluster)?;
     let mut values = Values { files, asked: RefCell::default(), ignored: Vec::new() };
     let has = |path: &str| values.files.iter().any(|it| at(it, path).is_some());
     if values.flag("enabled") == Some(false) {
-        cluster.note("the chart is switched off with `enabled: false`, and is read as if it were on");
+        cluster.note("`enabled: false` has no effect: no `condition` of a parent chart names it");
     }
     let is_bitnamis =
         ["controller", "broker", "kraft", "replicaCount", "listeners.client"].into_iter().any(has)
-            || release.version.is_some_and(ChartVersion::is_only_bitnamis);
-    let is_confluents = documents.iter().any(|it| it.get("cp-kafka").is_some())
+            || version.is_some_and(ChartVersion::is_only_bitnamis);
+    let is_confluents = is_cp_kafka
         || !is_bitnamis && ["configurationOverrides", "brokers", "replicas", "imageTag"].into_iter().any(has);
-    let chart = (!is_confluents).then(|| ChartVersion::settle(release.version, &mut values, cluster));
+    let chart = (!is_confluents).then(|| ChartVersion::settle(version, &mut values, cluster));
     if let Some(chart) = chart {
         bitnamis(&values, chart, cluster)?;
         security::add(&values, chart < chart::TWO_POOLS, cluster)?;
     } else {
-        confluents(&values, documents, cluster)?;
+        confluents(&values, outer, cluster)?;
     }
     pods::add(&values, chart, cluster)?;
     cluster.has_all_brokers = true;
@@ -313,7 +308,7 @@ pub(super) fn describe(
     {
         for path in ["", "controller.", "broker."].map(|pool| format!("{pool}{path}")) {
             if values.text(&path).is_some() {
-                cluster.note(format!("the settings behind `{path}` are not read"));
+                cluster.note_unread(format!("the settings behind `{path}` are not read"));
             }
         }
     }
@@ -443,7 +438,7 @@ fn bitnamis(
 /// `cp-kafka` and `incubator/kafka`: both run Confluent's image on ZooKeeper.
 fn confluents(
     values: &Values<'_>,
-    documents: &[Rc<Value>],
+    outer: Vec<&Value>,
     cluster: &mut ExistingCluster,
 ) -> Result<(), PropertiesError> {
     let version = values.text("imageTag").and_then(KafkaVersion::of_confluent);
@@ -457,11 +452,7 @@ fn confluents(
             .map(|nth| format!("/opt/kafka/data-{nth}/logs"));
         settings.push(WrittenSetting::new(&disks.place(), "log.dirs", &dirs.collect::<Vec<_>>().join(",")));
     }
-    let whole = Values {
-        files: documents.iter().map(|it| &**it).collect(),
-        asked: RefCell::default(),
-        ignored: Vec::new(),
-    };
+    let whole = Values { files: outer, asked: RefCell::default(), ignored: Vec::new() };
     let own = values.count("cp-zookeeper.servers", 1, MOST_NODES)?.or(values.count(
         "zookeeper.replicaCount",
         1,

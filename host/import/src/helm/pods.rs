@@ -24,8 +24,8 @@ pub(super) fn add(
         let mut pod = ExistingPod::of(&node);
         pod.grace_seconds = seconds("terminationGracePeriodSeconds")?;
         pod.min_ready_seconds = seconds("minReadySeconds")?;
-        let policy = values.text(&path("podManagementPolicy")).or(chart.map(|_| "Parallel"));
-        cluster.note_updates(&node, policy, values.get(&path("updateStrategy")));
+        pod.take_policy(&node, values.get(&path("podManagementPolicy")), chart.is_none())?;
+        cluster.note_updates(&node, values.get(&path("updateStrategy")));
         if let Some(chart) = chart {
             pod.probes = bitnamis_probes(values, &path, &node, chart, cluster)?;
             let budgets = values.all(&path("pdb"));

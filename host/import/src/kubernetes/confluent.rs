@@ -59,6 +59,9 @@ pub(super) fn describe(all: &[Resource<'_>], cluster: &mut ExistingCluster) -> R
     let brokers = node(kafka, cluster)?;
     cluster.nodes.push(brokers);
     cluster.has_all_brokers = true;
+    cluster.note_unread(
+        "the defaults of Confluent's operator are not read. Here podManagementPolicy is Parallel",
+    );
     cluster.has_unnamed_racks = kafka.spec(&["rackAssignment"]).is_some();
     let [controllers, zookeeper] =
         ["KRaftController", "Zookeeper"].map(|kind| of_kind(kind).find(|it| it.is_beside(kafka)));

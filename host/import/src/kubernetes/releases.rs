@@ -48,7 +48,7 @@ pub(crate) fn find(
             .and_then(|it| it.whole.at(&["data", source.text_at(&["valuesKey"]).unwrap_or("values.yaml")]));
         match values.filter(|_| source.get("targetPath").is_none()) {
             Some(values) => written.push(values),
-            None => cluster.note(format!("{}: these values are not read", source.place())),
+            None => cluster.note_unread(format!("{}: these values are not read", source.place())),
         }
     }
     written.extend(
@@ -66,26 +66,31 @@ pub(crate) fn find(
             .zip(parameter.get("value"))
         {
             Some((name, value)) => values.push(value.below(&Vec::from_iter(name.split('.')))),
-            None => cluster.note(format!("{}: this parameter is not read", parameter.place())),
+            None => cluster.note_unread(format!("{}: this parameter is not read", parameter.place())),
         }
     }
     if let Some(files) = chart.at(&["helm", "valueFiles"]).or(chart.get("valuesFiles")).filter(|_| !has_files)
     {
-        cluster.note(format!("{}: these files of values are not read: name them, too", files.place()));
+        cluster.note_unread(format!("{}: these files of values are not read: name them, too", files.place()));
     }
     let version =
         chart.text_at(&["version"]).or(chart.text_at(&["targetRevision"])).and_then(|it| it.parse().ok());
-    Ok(Some(HelmRelease { values, version }))
+    Ok(Some(HelmRelease { values, version, parent: None }))
 }
 
 /// The releases of Kafka in a helmfile, as resources with the contents of their files of values.
 pub(crate) fn of_helmfile(helmfile: &Value, path: &Path) -> Result<Vec<Rc<Value>>, PropertiesError> {
     let (mut all, budget) = (Vec::new(), Budget::default());
-    for release in helmfile
-        .items_at(&["releases"])
-        .iter()
+    let releases = helmfile.items_at(&["releases"]).iter();
+    let (absent, installed): (Vec<_>, Vec<_>) = releases
         .filter(|it| it.text_at(&["chart"]).is_some_and(helm::is_known_chart))
-    {
+        .partition(|it| it.get("installed").and_then(helm::switch) == Some(false));
+    if let ([first, ..], []) = (&absent[..], &installed[..]) {
+        return Err(first
+            .place()
+            .error("this release of Kafka has `installed: false`: expected one that is installed"));
+    }
+    for release in installed {
         let mut values: Vec<Rc<Value>> = Vec::new();
         for it in release.items_at(&["values"]) {
             let Some(name) = it.text() else {

@@ -81,8 +81,8 @@ impl<'a> PodContainer<'a> {
         pod.grace_seconds = grace_seconds(Some(self.pod))?;
         pod.min_ready_seconds = pods::number(self.owner.spec(&[]), "minReadySeconds")?;
         if self.owner.kind == "StatefulSet" {
-            let policy = self.owner.whole.text_at(&["spec", "podManagementPolicy"]);
-            cluster.note_updates(node, policy, self.owner.spec(&["updateStrategy"]));
+            pod.take_policy(node, self.owner.spec(&["podManagementPolicy"]), true)?;
+            cluster.note_updates(node, self.owner.spec(&["updateStrategy"]));
         } else {
             cluster.note(format!(
                 "the pods of a {} are replaced as those of a StatefulSet here",
@@ -116,8 +116,7 @@ impl<'a> PodContainer<'a> {
         cluster: &mut ExistingCluster,
     ) -> Result<(), PropertiesError> {
         let dirs = node.get("log.dirs").or(node.get("log.dir")).filter(|it| it.starts_with('/'));
-        let is_known =
-            (node.is_broker || node.is_controller) && self.references.values().all(|is_read| *is_read);
+        let is_known = (node.is_broker || node.is_controller) && !cluster.unread.may_have("log.dirs");
         let dirs = dirs.or(compose::log_dirs(&self.service, node).filter(|_| is_known));
         let (mut is_persistent, mut has_other) = (false, false);
         for mount in self.written.items_at(&["volumeMounts"]) {
@@ -237,7 +236,8 @@ pub(super) fn describe<'a>(
             }
             servers.push((it, node.clone()));
             nodes.push((container, node));
-            let unread = it.references.iter().filter(|it| !*it.1).map(|it| it.0);
+            let unread = Vec::from_iter(it.references.iter().filter(|it| !*it.1).map(|it| it.0));
+            cluster.unread.has_any_key |= !unread.is_empty();
             cluster.note_all(
                 &format!(
                     "`{}` may take settings from these, which are missing or encoded",
