@@ -25,6 +25,7 @@ impl World {
         // Freeing it would copy the pages that the trunk has, too.
         std::mem::forget(self.observers().history.take());
         self.director.forget_inputs();
+        self.stops_before = None;
     }
 
     /// The instant of a time of the scenario. `None` while the stack starts.
@@ -50,6 +51,7 @@ impl World {
     /// not before the branch time.
     pub fn has_reached(&mut self, stop: Option<Instant>) -> bool {
         self.close_instant();
+        self.stops_before = stop;
         let Some(next) = self.next_due() else { return true };
         let stop = stop.or(self.branch_instant()).unwrap_or(Instant::ZERO);
         self.director.stack_ready().is_some() && next >= stop.min(self.director.phase().1)

@@ -189,6 +189,22 @@ impl World {
         in_order(self.instant.ready.extract_if(.., |index| self.guests.is_server(*index)))
     }
 
+    /// For how long nothing happens in the world after the step that a guest is about to take, if that has no effect. Zero
+    /// unless the guest gets each of its deadlines on time, by a clock without drift.
+    pub fn quiet_time(&mut self, index: NodeIndex) -> Duration {
+        let (slot, now) = (&self.slots[index], self.now);
+        let is_alone = self.instant.undirected_after == Some(self.steps)
+            && self.instant.ready.is_empty()
+            && !self.has_other_processes()
+            && self.gate.is_none()
+            && !self.guests.has_servers();
+        if !is_alone || !slot.is_punctual(now) {
+            return Duration::ZERO;
+        }
+        let others = [self.next_due(), self.next_reseed(), self.stops_before.filter(|it| *it > now)];
+        others.into_iter().flatten().min().filter(|_| !self.ended).map_or(Duration::ZERO, |at| at.since(now))
+    }
+
     /// Records the step of a guest, before its effects are carried out.
     pub fn guest_stepped(&mut self, index: NodeIndex, input: InputKind, effects: &mut Effects) {
         self.record_step(index, input, effects, None);

@@ -133,6 +133,8 @@ pub struct World {
     steps: u64,
     scratch: Scratch,
     ended: bool,
+    /// The instant before which a trunk stops.
+    stops_before: Option<Instant>,
     /// Whether the current instant still has to be closed.
     open: bool,
     /// This world's side of the mirror, if there are two clusters.
@@ -168,6 +170,8 @@ struct ThisInstant {
     starts: Vec<NodeIndex>,
     /// Nodes whose processes have ended.
     ends: Vec<NodeIndex>,
+    /// The number of steps before it, unless the director has acted in it.
+    undirected_after: Option<u64>,
 }
 
 /// Empty lists that are kept so that their memory is used again.
@@ -235,6 +239,7 @@ impl World {
             steps: 0,
             scratch: Scratch::default(),
             ended: false,
+            stops_before: None,
             open: false,
             gate: None,
             partner: None,
@@ -343,6 +348,7 @@ impl World {
         }
         self.wake_sleepers();
         if !self.guests.is_empty() {
+            self.instant.undirected_after = (!directed).then_some(self.steps);
             self.for_all_guests(|guests, world| guests.step(world));
         }
         if self.instant.ready.len() > 1 {

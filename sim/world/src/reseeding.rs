@@ -34,6 +34,11 @@ impl World {
         Some(self.director.stack_ready()? + time.max(TICK))
     }
 
+    /// When the seed changes next.
+    pub(super) fn next_reseed(&self) -> Option<Instant> {
+        self.seeds.asked.map(|it| it.0).into_iter().chain(self.branch_instant()).min()
+    }
+
     #[inline]
     pub(super) fn reseed_if_due(&mut self) {
         if let Some((at, seed)) = self.seeds.asked.take_if(|it| self.now >= it.0) {

@@ -261,6 +261,15 @@ impl Slot {
         self.inbox.insert(at, waiting);
     }
 
+    /// Whether no input waits, and its monotonic clock shows the next deadline at a whole microsecond.
+    pub(crate) fn is_punctual(&self, now: Instant) -> bool {
+        let shown = self.clock.now(now).monotonic.0;
+        self.inbox.is_empty()
+            && self.slow.is_zero()
+            && self.clock.drift_ppm() == 0
+            && shown.is_multiple_of(super::TICK.as_nanos() as u64)
+    }
+
     /// The next input at `now`. `Err` means that there is none. `Err(Some(at))`: ask again at `at`, or when an input
     /// arrives earlier. `Err(None)`: only an input or the end of a pause can make the process step.
     #[inline]

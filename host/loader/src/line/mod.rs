@@ -9,6 +9,9 @@ use alloc::vec::Vec;
 /// A time that never comes.
 pub const NEVER: u64 = u64::MAX;
 
+/// The least that a turn takes.
+pub const SHORTEST_TURN: u64 = 1_000;
+
 /// The user and the group of a program without an image.
 pub const USER: u32 = 1000;
 
@@ -232,6 +235,9 @@ structs! {
         serves_debugger: bool,
         /// Whether the process sends `StallMessage::Passes`.
         offers_stalls: bool,
+        /// No news comes before this time, and turns begin at whole microseconds. So a process that has sent nothing takes its
+        /// next turns without waiting for them.
+        quiet_until: u64,
     }
 
     /// The simulator's answer to a message.
@@ -248,8 +254,9 @@ structs! {
 enums! {
     /// What a process tells or asks the simulator.
     Message {
-        /// All threads wait. `touched` says that another process of the machine may have news. No reply.
-        0 Rest { now: u64, until: u64, touched: bool },
+        /// All threads wait. `touched` says that another process of the machine may have news. `resumes` is the time of the
+        /// turn that the process takes by itself, or `NEVER`. No reply.
+        0 Rest { now: u64, until: u64, touched: bool, resumes: u64 },
         /// The process ends with this status of `wait4`. No reply.
         1 Exit { now: u64, status: i32 },
         /// Standard output or standard error. No reply.

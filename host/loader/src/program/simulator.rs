@@ -10,7 +10,7 @@ use super::{
 use crate::{
     abi::threads::POLLHUP,
     computing::Computing,
-    line::{Field, Message, NEVER, PACKET_SIZE, Reply, Trouble, Turn, first_frame},
+    line::{Field, Message, NEVER, PACKET_SIZE, Reply, SHORTEST_TURN, Trouble, Turn, first_frame},
 };
 
 #[derive(Default)]
@@ -28,6 +28,8 @@ pub struct Line {
     /// Since the process last waited or sent a message.
     pub computing: Computing,
     has_sent_in_turn: bool,
+    /// The last turn without its news.
+    quiet_turn: Turn,
     /// Whether the simulator looks at each call of this turn that sends a message.
     is_watched: bool,
     has_sent: bool,
@@ -66,6 +68,15 @@ impl Line {
     /// Whether the simulator has heard everything.
     pub fn is_quiet(&self) -> bool {
         !self.is_due && !self.touched
+    }
+
+    /// The turn that the simulator would give from `earliest` on, if that is certain.
+    fn turn_without_simulator(&mut self, earliest: u64) -> Option<Turn> {
+        let last = &self.quiet_turn;
+        let now = earliest.max(last.now + SHORTEST_TURN).checked_next_multiple_of(SHORTEST_TURN)?;
+        self.process_count = None;
+        (now < last.quiet_until && !self.has_sent_in_turn && !self.touched)
+            .then(|| Turn { now, ..last.clone() })
     }
 
     /// Sends a message, and returns the result of its reply.
@@ -152,10 +163,14 @@ impl Process {
         if until > self.clock.now || self.line.has_sent_in_turn || self.line.touched {
             self.line.computing = Computing::default();
         }
+        let own_turn = self.line.turn_without_simulator(until.max(self.clock.now));
         let touched = core::mem::take(&mut self.line.touched);
-        self.line.tell(Message::Rest { now: self.clock.now, until, touched });
-        self.line.flush(None);
-        let turn = self.receive_turn();
+        let resumes = own_turn.as_ref().map_or(NEVER, |turn| turn.now);
+        self.line.tell(Message::Rest { now: self.clock.now, until, touched, resumes });
+        let turn = own_turn.unwrap_or_else(|| {
+            self.line.flush(None);
+            self.receive_turn()
+        });
         self.begin_turn(turn);
     }
 
@@ -185,6 +200,8 @@ impl Process {
     }
 
     fn begin_turn(&mut self, turn: Turn) {
+        let Turn { now, wall_offset, files, quiet_until, .. } = turn;
+        self.line.quiet_turn = Turn { now, wall_offset, files, quiet_until, ..Turn::default() };
         self.line.has_sent_in_turn = false;
         (self.line.is_due, self.line.is_watched) = (false, turn.is_watched);
         self.stalls.are_offered = turn.offers_stalls;

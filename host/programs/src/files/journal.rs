@@ -109,6 +109,18 @@ impl FileSystem {
         records.iter().flatten().flat_map(Record::inodes).for_each(|inode| self.release(inode));
     }
 
+    /// When the caller's kernel next has something to write back.
+    pub fn next_write_back(&self) -> Option<u64> {
+        let journal = self.journals.get(&self.caller.machine)?;
+        let commit = journal.since.saturating_add(COMMIT_INTERVAL.min(self.write_back));
+        let all = [
+            (journal.newly_saved > MOST_SAVED / 4).then_some(0),
+            (!journal.records.is_empty()).then_some(commit),
+            (!journal.dirty.is_empty()).then_some(journal.oldest.saturating_add(self.write_back)),
+        ];
+        all.into_iter().flatten().min()
+    }
+
     /// Does what the caller's kernel has done by itself until now.
     pub fn write_back_what_is_due(&mut self) {
         let (now, write_back) = (self.caller.now, self.write_back);

@@ -27,8 +27,13 @@ impl Machine {
         self.ipc.segment_paths()
     }
 
+    /// Whether a debugger or a command of the user is attached.
+    pub(super) fn is_attached(&self) -> bool {
+        self.command.is_some() || self.debugging.call(|_| ()).is_some()
+    }
+
     pub(crate) fn obstacle_to_fork(&self) -> Option<&'static str> {
-        if self.command.is_some() || self.debugging.call(|_| ()).is_some() {
+        if self.is_attached() {
             return Some("a debugger or a command of the user is attached");
         }
         self.sockets.has_rights_in_flight().then_some("a descriptor is in flight on a Unix socket")

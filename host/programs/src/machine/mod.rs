@@ -7,6 +7,7 @@ mod ipc;
 mod memory;
 pub mod cpu;
 mod branching;
+mod polling;
 pub mod debugger;
 pub mod command;
 pub mod exec;
@@ -19,7 +20,7 @@ use std::{collections::BTreeMap, io, path::PathBuf};
 use rustix::io::Errno;
 use trial_loader::{
     abi::process::SIGKILL,
-    line::{self, Message, NEVER, Reply, Signal, Turn},
+    line::{self, Message, NEVER, Reply, SHORTEST_TURN, Signal, Turn},
 };
 
 use self::{ipc::Ipc, processes::Member};
@@ -29,8 +30,6 @@ use crate::{
 
 /// A longer line of output is broken. The line of an assertion stays whole, up to the limit of all output.
 const LONGEST_LINE: usize = 1 << 16;
-/// The least that a turn takes, in nanoseconds.
-const SHORTEST_TURN: u64 = 1_000;
 
 type Tracer = Box<dyn FnMut(&TracedCall) + Send + Sync>;
 
@@ -54,6 +53,10 @@ pub struct Machine {
     busy: u64,
     /// The processor works until then.
     busy_until: u64,
+    /// Nothing reaches the machine before this time, and its turns begin at whole microseconds. The next turn takes the value.
+    pub quiet_until: u64,
+    /// The process that has taken its next turn by itself, and the time of that turn.
+    resumed: Option<(i32, u64)>,
     /// The real CPU time of its processes that was counted since its last start.
     life_cpu: std::time::Duration,
     /// Its sockets.
@@ -117,6 +120,8 @@ impl Machine {
             chance: 0,
             busy: 0,
             busy_until: 0,
+            quiet_until: 0,
+            resumed: None,
             life_cpu: Default::default(),
             unfinished: Default::default(),
             printed: 0,
@@ -179,6 +184,7 @@ impl Machine {
         self.debugging.call(|it| self.processes.keys().for_each(|id| it.ended(*id, SIGKILL)));
         let members = std::mem::take(&mut self.processes).into_values();
         members.flat_map(|it| it.process).for_each(|mut process| self.count_cpu(stage, process.take_cpu()));
+        self.resumed = None;
         self.sockets.forget_all();
         self.execs.machine_stopped();
         self.ipc = Ipc::default();
@@ -232,7 +238,7 @@ impl Machine {
 
     /// Gives one process its turn, if one is due. `wall_offset` is the wall clock minus the monotonic one.
     pub fn run(&mut self, stage: &mut Stage, now: u64, wall_offset: u64) {
-        let now = now + self.debugging.ahead;
+        let (now, quiet_until) = (now + self.debugging.ahead, std::mem::take(&mut self.quiet_until));
         self.sockets.advance(now);
         if self.files.bell.take() {
             self.processes.values_mut().for_each(|it| it.has_news = true);
@@ -263,6 +269,7 @@ impl Machine {
             offers_stalls: self.stalls.are_offered(now) && !self.execs.has(id) && self.command.is_none(),
             sockets: self.sockets.news_for(id),
             files: self.begin_file_turn(stage, now, wall_offset),
+            quiet_until: self.quiet_for(stage, id, now, quiet_until),
         };
         let give_turn = if self.execs.has(id) { Self::give_turn_to_exec } else { Self::give_turn };
         if let Err(trouble) = give_turn(self, stage, &turn) {
@@ -287,10 +294,13 @@ impl Machine {
     fn give_turn(&mut self, stage: &mut Stage, turn: &Turn) -> Result<(), Trouble> {
         let id = turn.process;
         self.process(id).begin_turn();
-        self.process(id).send(turn)?;
+        if !self.has_taken(turn)? {
+            self.process(id).send(turn)?;
+        }
         loop {
             match self.process(id).receive(stage.keeps_waiting.as_deref())? {
-                Message::Rest { now, until, touched } => {
+                Message::Rest { now, until, touched, resumes } => {
+                    self.resumed = (resumes != NEVER).then_some((id, resumes));
                     (self.busy_until, self.member(id).due) = (self.busy_until.max(now), until);
                     self.processes
                         .iter_mut()

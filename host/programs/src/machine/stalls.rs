@@ -99,6 +99,10 @@ impl Stalls {
         self.has_missed |= self.faults.remove(&id).is_some_and(|it| it.fault.only.is_some());
     }
 
+    pub(super) fn are_planned(&self) -> bool {
+        !self.faults.is_empty() || !self.ordered.is_empty() || !self.begun.is_empty()
+    }
+
     pub(super) fn are_offered(&self, now: u64) -> bool {
         self.faults.values().any(|it| now >= it.rests_until)
     }

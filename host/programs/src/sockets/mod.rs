@@ -146,6 +146,11 @@ impl Sockets {
         }
     }
 
+    /// Whether nothing waits for the network, or for the end of the turn.
+    pub(crate) fn is_quiet(&self) -> bool {
+        self.reports.is_empty() && !self.has_dropped_rights
+    }
+
     pub(crate) fn news_for(&mut self, process: i32) -> SocketNews {
         self.woken.remove(&process);
         let unheard = std::mem::take(self.unheard.entry(process).or_default());

@@ -205,13 +205,15 @@ impl Guest {
     pub fn deadline(&self) -> Option<Instant> {
         // Simulated time has whole microseconds.
         let turn = self.machine.due().map(|due| Instant(due.saturating_add(999) / 1_000 * 1_000));
+        turn.into_iter().chain(self.supervisor_due()).min()
+    }
+
+    /// When something is due besides the turns of its processes.
+    fn supervisor_due(&self) -> Option<Instant> {
         let until = self.until.filter(|_| !self.is_over);
         let probe = self.readiness.as_ref().and_then(|it| it.probe.as_ref()?.due);
         let probe = probe.or_else(|| self.health.as_ref()?.probe.due);
-        [turn, self.starts_at, until, self.killed_at, probe, self.counts_memory_at]
-            .into_iter()
-            .flatten()
-            .min()
+        [self.starts_at, until, self.killed_at, probe, self.counts_memory_at].into_iter().flatten().min()
     }
 
     /// Lets a program that is held or dead start at this time.
@@ -435,6 +437,10 @@ impl Guest {
         }
         if self.machine.container.memory_limit.is_some() {
             self.counts_memory_at.get_or_insert(local + COUNT_MEMORY_AFTER);
+        }
+        if effects.events.is_empty() && effects.mail.is_empty() && self.fetcher.is_none() {
+            self.machine.quiet_until =
+                self.supervisor_due().into_iter().fold(local + around.quiet, Ord::min).0;
         }
         let (clock, wall_offset) = ClockShift::default().clocks(now);
         self.machine.run(around.stage, clock, wall_offset);

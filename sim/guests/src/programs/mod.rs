@@ -144,6 +144,8 @@ struct Surroundings<'a> {
     /// What its machine has, if the cluster has security.
     security: Option<&'a NodeSecurity>,
     slots: &'a [Slot],
+    /// See [`World::quiet_time`].
+    quiet: Duration,
 }
 
 /// Fills the cache for a scenario, so that no run of a campaign spends its time limit on that. `tell` gets a sentence before
@@ -291,8 +293,10 @@ impl Guests for Programs {
             }
             world.wake(index);
         }
-        for index in world.take_ready_programs() {
-            self.step_program(world, index);
+        let ready = world.take_ready_programs();
+        let is_alone = ready.len() == 1 && self.visitor.is_none() && self.training.is_none();
+        for index in ready {
+            self.step_program(world, index, is_alone);
         }
         self.pass_on_file_news(world);
     }
@@ -410,14 +414,27 @@ impl Programs {
         let (now, slot) = (world.now(), &world.slots[world.index_of(guests[place].node)]);
         let (clock, security) = (slot.clock.now(now), slot.security.as_deref());
         let (network, names, slots) = (&mut world.network, &world.names, &world.slots[..]);
-        let on_kafka = *on_kafka;
+        let (on_kafka, quiet) = (*on_kafka, Duration::ZERO);
         (
             &mut guests[place],
-            Surroundings { now, stage, network, addresses, book, on_kafka, names, clock, security, slots },
+            Surroundings {
+                now,
+                stage,
+                network,
+                addresses,
+                book,
+                on_kafka,
+                names,
+                clock,
+                security,
+                slots,
+                quiet,
+            },
         )
     }
 
-    fn step_program(&mut self, world: &mut World, index: NodeIndex) {
+    /// `is_alone` says that no other program steps in this instant, and that nothing else looks into the machines.
+    fn step_program(&mut self, world: &mut World, index: NodeIndex, is_alone: bool) {
         let (node, mut effects) = (world.slots[index].id, Effects::new());
         let Some(place) = self.place_of(node) else {
             return self.services.step(world, index);
@@ -428,7 +445,9 @@ impl Programs {
             let kind = InputKind::from(&input);
             self.visit_before_step(world, index);
             world.note_input(index, &input);
+            let quiet = if is_alone { world.quiet_time(index) } else { Duration::ZERO };
             let (guest, mut around) = self.surroundings(world, place);
+            around.quiet = quiet;
             let trouble = guest.step(now, input, &mut effects, &mut around).err();
             let misled = guest.connections.bootstrap.misleads(&effects.events);
             let trouble = trouble.or(misled.map(|it| bootstrap::trouble(&around.names.node_name(node), it)));
