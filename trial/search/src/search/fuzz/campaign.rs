@@ -484,7 +484,7 @@ impl Campaign {
         let began = RealTime::now();
         let search = search.shared();
         let enough = AtomicBool::new(false);
-        let (sender, receiver) = mpsc::channel::<FinishedRun>();
+        let (sender, receiver) = mpsc::channel::<(FinishedRun, mpsc::Sender<()>)>();
         std::thread::scope(|scope| {
             for _ in 0..self.jobs.max(1) {
                 let sender = sender.clone();
@@ -501,16 +501,21 @@ impl Campaign {
                     {
                         let Some(tried) = hand(&claimed.proposal) else { return };
                         claimed.finish(RunFeedback::of(&tried));
+                        let (has_failed, (receipt, counted)) = (tried.failure.is_some(), mpsc::channel());
                         // The receiver is gone once the campaign has ended.
-                        if sender.send(tried).is_err() {
+                        if sender.send((tried, receipt)).is_err() {
                             return;
+                        }
+                        // The failure may end the campaign.
+                        if has_failed {
+                            let _ = counted.recv();
                         }
                     }
                 });
             }
             drop(sender);
             let mut runs = 0;
-            for run in receiver {
+            for (run, _receipt) in receiver {
                 runs += 1;
                 record_failure(&run, runs, began.elapsed(), &mut found);
                 if self.limits.kinds.is_some_and(|most| found.len() >= most) {
@@ -623,6 +628,18 @@ mod tests {
             Some(first.failure.kind()),
             "the failing run must fail in the same way again"
         );
+    }
+
+    #[test]
+    fn no_run_starts_after_the_failure_that_ends_the_campaign() {
+        let limits = Limits { kinds: Some(1), run: Duration::ZERO, ..campaign(10).limits };
+        let (hasty, started) = (Campaign { jobs: 1, limits, ..campaign(10) }, AtomicU64::new(0));
+        let hand = |proposal: &Proposal| {
+            started.fetch_add(1, Ordering::Relaxed);
+            Some(hasty.try_one(proposal))
+        };
+        hasty.run_by(|| hand, || true, |_, _| ());
+        assert_eq!(started.into_inner(), 1);
     }
 
     #[test]
