@@ -5,7 +5,10 @@ use std::{
     sync::Arc,
 };
 
-use trial_sim::{check::Label, family::campaign_seed};
+use trial_sim::{
+    check::Label,
+    family::{branch_time, campaign_seed},
+};
 
 use super::{
     desk::RunExecutor,
@@ -23,7 +26,7 @@ use crate::{
     },
     scenario::{Scenario, values::Seed},
     search::bucket::Signature,
-    search::explore::learn::usage_within,
+    search::explore::{learn::usage_within, planner},
     search::fuzz::{Failure, FinishedRun, Proposal},
 };
 
@@ -107,16 +110,25 @@ fn broken_runs(
             probation.watch(&scenario.name, None);
             continue;
         }
+        let seed = campaign_seed(scenario, campaign.base, 0);
+        let of_first_family = calm_branch(plan, scenario, seed);
         meter::enter(Phase::FirstRun);
         let mut proposal = Proposal {
             index: campaign.shard.index(broken.len() as u64),
             // The run 0 would be repeated, as a test of determinism.
             nth: 1,
             by: "given",
-            seed: campaign_seed(scenario, campaign.base, 0),
+            seed,
             scenario: plan.with_requirements(&calm.into()),
             watched: false,
         };
+        if let Some(branch) = of_first_family {
+            let branch = Proposal { scenario: plan.with_requirements(&branch.into()), ..proposal.clone() };
+            let Some(run) = tries(&branch)? else { return Ok(Vec::new()) };
+            if run.failure.is_none() && Symptom::of(plan, &run).is_none() {
+                continue;
+            }
+        }
         let Some(mut run) = tries(&proposal)? else { return Ok(Vec::new()) };
         if let Some(Failure::Broken { signature, headline }) = run.failure.clone()
             && signature == Signature::of_start_race()
@@ -147,6 +159,18 @@ fn broken_runs(
         }
     }
     Ok(broken)
+}
+
+/// With `explore`: the first run of the search without its faults, whose trunk then serves the search. Its workload is drawn,
+/// so only its pass counts.
+fn calm_branch(plan: &Plan, scenario: &Scenario, seed: u64) -> Option<Scenario> {
+    branch_time(seed).filter(|_| scenario.explores())?;
+    meter::enter(Phase::Learning);
+    let usage = usage_within(scenario, plan.campaign.limits.run)?;
+    let drawn = planner::plan(scenario, &usage, seed);
+    let mut calm = Scenario { faults: Vec::new(), phases: scenario.phases, ..drawn };
+    calm.remove_stub_faults();
+    Some(calm)
 }
 
 /// Learns what the programs of each scenario with `explore` do. Returns what they can meet, by the scenario's name.
