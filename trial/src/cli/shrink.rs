@@ -119,7 +119,7 @@ fn carry_out(it: &Shrink, common: &Common, output: &mut Output) -> Result<Exit, 
         same_bucket: it.same_bucket,
         keep: it.keep.clone(),
         rest: it.system.map(Rest::from),
-        may_fork: true,
+        takes_shortcuts: true,
         ends_if_slow: false,
     };
     let mut progress_display = ShrinkProgress::new(common, limits);

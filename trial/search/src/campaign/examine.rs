@@ -8,7 +8,7 @@ use super::{
     plan::Plan,
     pool::{WorkerReply, WorkerSlot},
     totals::CampaignTotals,
-    wire::{JudgeEngine, ReportedRun, WorkerRequest, WorkerResponse},
+    wire::{JudgeEngine, ReportedRun, ShrinkRequest, WorkerRequest, WorkerResponse},
 };
 use crate::{
     explain::is_requirement,
@@ -138,7 +138,7 @@ impl RunExecutor<'_> {
                     // The shrinker cannot switch checks off.
                     && self.campaign.without.is_empty()
                     && (self.keeps_waiting)()
-                    && let Some((kept, summary)) = self.shrink(&mut worker, &mut bucket, (&repro, first), &signature, findings)
+                    && let Some((kept, summary)) = self.shrink(&mut worker, &mut bucket, (&repro, first), &signature, findings, true)
                 {
                     let mut kept = kept;
                     let origin = kept.origin.get_or_insert_default();
@@ -287,11 +287,13 @@ impl RunExecutor<'_> {
         (repro, first): (&Scenario, Option<Box<RunFacts>>),
         signature: &str,
         findings: &CampaignDir,
+        takes_shortcuts: bool,
     ) -> Option<(Scenario, Summary)> {
-        let millis = u64::try_from(self.shrink.as_millis()).unwrap_or(u64::MAX);
         // The first run, the last, and the one without faults are not part of the time for shrinking.
         let limit = self.shrink + self.limit(bucket.seed) * 3;
-        let ask = WorkerRequest::Shrink(Box::new(repro.clone()), millis, first);
+        let (scenario, time) = (Box::new(repro.clone()), self.shrink);
+        let ask =
+            WorkerRequest::Shrink(ShrinkRequest { scenario, time, first: first.clone(), takes_shortcuts });
         let WorkerReply::Response(WorkerResponse::Shrunk(cut)) = worker.ask(&ask, limit, self.keeps_waiting)
         else {
             return None;
@@ -299,6 +301,9 @@ impl RunExecutor<'_> {
         let seed = cut.scenario.seed.unwrap_or(bucket.seed);
         let (scenario, summary, kind) = if repro.starts_commands() {
             let run = self.reported_run(&cut.scenario, seed, &findings.bucket(&bucket.kind))?;
+            if cut.is_of_shortcuts && run.kind.as_deref() != Some(signature) {
+                return self.shrink(worker, bucket, (repro, first), signature, findings, false);
+            }
             (run.described, *run.summary, run.kind)
         } else {
             let (summary, kind) =

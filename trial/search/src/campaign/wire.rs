@@ -36,9 +36,22 @@ pub enum WorkerRequest {
     Report(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed, OsString),
     /// Find the wrong decision in a failing run.
     Explain(#[serde(deserialize_with = "scenario")] Box<Scenario>, Seed),
-    /// Shrink a failing scenario, within this many milliseconds. Its run may be known. With programs, the result has
-    /// not had its plain run: that is `Report`.
-    Shrink(#[serde(deserialize_with = "scenario")] Box<Scenario>, u64, Option<Box<RunFacts>>),
+    /// Shrink a failing scenario. With programs, the result has not had its plain run: that is `Report`.
+    Shrink(ShrinkRequest),
+}
+
+/// A failing scenario to shrink.
+#[derive(Serialize, Deserialize)]
+pub struct ShrinkRequest {
+    /// The scenario.
+    #[serde(deserialize_with = "scenario")]
+    pub scenario: Box<Scenario>,
+    /// How long it may take.
+    pub time: std::time::Duration,
+    /// Its run, if that is known.
+    pub first: Option<Box<RunFacts>>,
+    /// See [`ShrinkOptions`](crate::search::shrink::ShrinkOptions).
+    pub takes_shortcuts: bool,
 }
 
 /// A run that is to be a branch.
@@ -216,6 +229,8 @@ pub struct ShrunkScenario {
     pub strength: (usize, usize),
     /// True if a limit stopped the search.
     pub cut_short: bool,
+    /// Whether shortcuts may have chosen it.
+    pub is_of_shortcuts: bool,
 }
 
 impl RunOutcome {

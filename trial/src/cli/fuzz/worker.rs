@@ -20,8 +20,8 @@ use trial_sim::{
 use super::{
     standstill::Watchdog,
     wire::{
-        BranchRequest, Explanation, JudgeEngine, Replay, ReportedRun, RunOutcome, ShrunkScenario,
-        WorkerRequest, WorkerResponse,
+        BranchRequest, Explanation, JudgeEngine, Replay, ReportedRun, RunOutcome, ShrinkRequest,
+        ShrunkScenario, WorkerRequest, WorkerResponse,
     },
 };
 use crate::search::planned;
@@ -133,7 +133,7 @@ fn respond(campaign: &Campaign, branches: &mut Branches, ask: WorkerRequest) -> 
         WorkerRequest::Judge(scenario, seed, engine) => judge(campaign, &scenario, seed, engine),
         WorkerRequest::Report(scenario, seed, bucket) => report(campaign, &scenario, seed, bucket.as_ref()),
         WorkerRequest::Explain(scenario, seed) => explain(campaign, *scenario, seed),
-        WorkerRequest::Shrink(scenario, time, first) => shrink_scenario(&scenario, time, first.map(|it| *it)),
+        WorkerRequest::Shrink(ask) => shrink_scenario(ask),
     }
 }
 
@@ -248,12 +248,15 @@ fn report(campaign: &Campaign, scenario: &Scenario, seed: Seed, bucket: &Path) -
     WorkerResponse::Reported(Box::new(ReportedRun { summary: Box::new(summary), kind, described }))
 }
 
-fn shrink_scenario(scenario: &Scenario, time: u64, first: Option<RunFacts>) -> WorkerResponse {
-    let limits = shrink::Limits { runs: None, time: Some(std::time::Duration::from_millis(time)), jobs: 1 };
+fn shrink_scenario(
+    ShrinkRequest { scenario, time, first, takes_shortcuts }: ShrinkRequest,
+) -> WorkerResponse {
+    let (scenario, first) = (&*scenario, first.map(|it| *it));
+    let limits = shrink::Limits { runs: None, time: Some(time), jobs: 1 };
     let has_programs = scenario.starts_commands();
     let wishes = ShrinkOptions {
         same_bucket: true,
-        may_fork: true,
+        takes_shortcuts,
         ends_if_slow: has_programs,
         ..ShrinkOptions::default()
     };
@@ -267,6 +270,7 @@ fn shrink_scenario(scenario: &Scenario, time: u64, first: Option<RunFacts>) -> W
             took_ms: u64::try_from(it.took.as_millis()).unwrap_or(u64::MAX),
             strength: (it.strength_after, it.tried_after),
             cut_short: it.cut_short,
+            is_of_shortcuts: it.of_shortcuts.is_some(),
             scenario: it.scenario,
         })),
         Err(why) => WorkerResponse::Refused(format!("the scenario cannot be shrunk: {why:?}")),

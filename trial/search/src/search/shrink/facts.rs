@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use trial_sim::{
     Run,
-    check::{Kind, Violation},
+    check::{Finding, Kind, Violation},
     guests::stall::Stall,
 };
 
@@ -27,6 +27,7 @@ pub(super) struct FirstViolation {
     /// The check, or which failure of a program it is.
     pub identity: String,
     pub is_of_safety: bool,
+    pub misses_input: bool,
     pub noticed: u64,
     pub damage: Damage,
 }
@@ -59,6 +60,7 @@ impl RunFacts {
                 is_of_safety: trial_sim::check::CATALOGUE
                     .iter()
                     .any(|it| it.name == first.check && it.kind == Kind::Safety),
+                misses_input: first.finding == Finding::InputMissing,
                 noticed: first.at.0,
                 damage: Damage::of(first, run),
             });

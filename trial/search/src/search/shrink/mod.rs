@@ -11,6 +11,7 @@ mod kept;
 pub mod mend;
 mod reading;
 mod system;
+mod waits;
 mod written;
 
 // The passes, in the order in which they run.
@@ -102,8 +103,8 @@ pub struct ShrinkOptions {
     pub keep: Vec<Vec<String>>,
     /// What becomes of the cluster and of the clients' settings. `None`: what the failure asks for.
     pub rest: Option<Rest>,
-    /// Whether candidates may be branches. No other thread of the process may work then.
-    pub may_fork: bool,
+    /// Whether candidates may be branches, and wait less for a missing input. No other thread of the process may work then.
+    pub takes_shortcuts: bool,
     /// Whether it ends once the needless faults are gone, if the time that is left allows only few runs.
     pub ends_if_slow: bool,
 }
@@ -135,8 +136,8 @@ pub struct Shrunk {
     pub cut_short: bool,
     /// The faults of the shrunk scenario's run, in words.
     pub faults: Vec<FaultRecord>,
-    /// The identity of the failure, if branches may have chosen the result.
-    of_branches: Option<String>,
+    /// The identity of the failure, if shortcuts may have chosen the result.
+    pub of_shortcuts: Option<String>,
 }
 
 /// Why a scenario cannot be shrunk.
@@ -166,12 +167,12 @@ pub fn shrink(
     let mut shrunk = reduce(scenario, None, limits, wishes, tell)?;
     let last = simulate(&shrunk.scenario, shrunk.scenario.seed.unwrap_or(Seed(1)).0, options(false));
     if shrunk
-        .of_branches
+        .of_shortcuts
         .as_ref()
         .is_some_and(|wanted| last.violations.iter().all(|it| it.identity() != *wanted))
     {
         let limits = Limits { time: limits.time.map(|it| it.saturating_sub(began.elapsed())), ..limits };
-        return shrink(scenario, limits, &ShrinkOptions { may_fork: false, ..wishes.clone() }, tell);
+        return shrink(scenario, limits, &ShrinkOptions { takes_shortcuts: false, ..wishes.clone() }, tell);
     }
     describe(&mut shrunk.scenario, scenario.seed.unwrap_or(Seed(1)), &last);
     Ok(Shrunk { took: began.elapsed(), faults: last.faults, ..shrunk })
@@ -191,11 +192,16 @@ pub fn reduce(
     let mut before = written_out(scenario, seed.0);
     before.seed = Some(seed);
     before.schema = None;
-    let written = serde_json::to_value(&before).unwrap_or_default();
-    let kept = KeptParts::new(&written, &wishes.keep).map_err(Refusal::Keep)?;
+    let kept_of = |scenario: &Scenario| {
+        KeptParts::new(&serde_json::to_value(scenario).unwrap_or_default(), &wishes.keep)
+            .map_err(Refusal::Keep)
+    };
+    kept_of(&before)?;
     let first = first.unwrap_or_else(|| RunFacts::of(&simulate(&before, seed.0, options(true))));
-    let FirstViolation { signature, identity, is_of_safety, noticed, .. } =
+    let FirstViolation { signature, identity, is_of_safety, noticed, misses_input, .. } =
         first.violation.clone().ok_or(Refusal::Passes)?;
+    let is_hasty = wishes.takes_shortcuts && misses_input && waits::shorten(&mut before);
+    let kept = kept_of(&before)?;
     let rest = wishes.rest.unwrap_or_else(|| Rest::by_default(&before, signature.check()));
     // Candidates then need not run beyond the chaos phase, if its end is known in advance.
     let in_chaos = is_of_safety && !before.waits_for_stack() && noticed < before.phases.chaos.nanos();
@@ -203,7 +209,7 @@ pub fn reduce(
         WantedFailure { identity: identity.clone(), signature, same_bucket: wishes.same_bucket, in_chaos };
     let system = (rest == Rest::Keep).then(|| System::of(&before));
     let runner = Runner::default().with_jobs(Some(limits.jobs));
-    let runner = if wishes.may_fork { runner.forking().unconfirmed() } else { runner };
+    let runner = if wishes.takes_shortcuts { runner.forking().unconfirmed() } else { runner };
     let early = suspects::early_time(&first);
     let shrinker =
         &mut Shrinker::new((&before, first), wanted, (kept, system), (limits, began), runner, tell);
@@ -239,6 +245,10 @@ pub fn reduce(
     if of_result.1 > 0 {
         now.origin.get_or_insert_default().strength = Some([of_result.0 as u64, of_result.1 as u64]);
     }
+    if is_hasty {
+        waits::restore(&mut now);
+        waits::restore(&mut before);
+    }
     Ok(Shrunk {
         scenario: now,
         before,
@@ -252,7 +262,7 @@ pub fn reduce(
         tried_after: of_result.1,
         cut_short,
         faults: Vec::new(),
-        of_branches: shrinker.has_forked().then_some(identity),
+        of_shortcuts: (is_hasty || shrinker.has_forked()).then_some(identity),
     })
 }
 
