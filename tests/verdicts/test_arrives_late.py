@@ -1,5 +1,6 @@
 """Late is not lost: sinks that upload seldom, sweepers, late duplicates, and consumers that hold their records."""
 
+import json
 import re
 from pathlib import Path
 
@@ -71,3 +72,19 @@ def test_a_consumer_that_has_left_its_group_holds_nothing(folder: Path) -> None:
 def test_the_command_of_verify_runs_again_after_an_upload(folder: Path) -> None:
     verify = {"arrives": [], "run": ["sh", "-c", "[ $(wc -l <booked) = 6 ]"]}
     run(folder, [SIX, forwarding("uploads 170")], verify=verify, **SMALL).expect("PASS")
+
+
+def test_shrink_does_not_take_a_late_input_for_the_lost_one(folder: Path) -> None:
+    """The crash alone delays the last inputs by 100 s. With the pause after it, they are lost."""
+    script = """
+        [ -e began ] && { from=$(date +%s); sleep 1; [ $(($(date +%s) - from)) -lt 3 ] || exec sleep 9999; sleep 100; }
+        touch began; exec kcat -CquE -b kafka:9092 -t orders -o beginning >>booked"""
+    faults = [
+        {"id": "crash", "when": {"at": "1200ms"}, "do": {"crash": {"node": "worker"}}, "for": "100ms"},
+        {"id": "pause", "when": {"at": "1800ms"}, "do": {"pause": {"node": "worker"}}, "for": "4s"},
+    ]
+    words = "shrink --time=0s --runs=6 --jobs=1 -o small.json"
+    run(folder, [SIX, shell(script)], {**FILE, **DEFAULT}, faults=faults, words=words, **SMALL)
+    small = json.loads((folder / "small.json").read_text())
+    assert [it["id"] for it in small["faults"]] == ["crash", "pause"]
+    assert "within" not in small["verify"]["arrives"][0]

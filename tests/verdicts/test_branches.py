@@ -73,6 +73,14 @@ def test_the_run_without_faults_is_a_branch_of_the_first_family(tmp_path: Path) 
     assert calm[1] != first[1]
 
 
+def test_with_explore_the_run_without_faults_shares_the_start_of_the_search(tmp_path: Path) -> None:
+    # So it has the links that `explore` draws.
+    write(tmp_path, "exec kcat -CquE -b kafka:9092 -t orders", nemesis={"explore": True, "between": ["2s", "3s"]})
+    calm = re.findall(r"branch (\w+) (\w+) same", run(tmp_path, "fuzz --base=1 --seeds=1").stderr)[0]
+    write(tmp_path, "exec kcat -CquE -b kafka:9092 -t orders")
+    assert calm[1][:8] not in run(tmp_path, f"run --seed={calm[0]}").stdout
+
+
 def test_a_power_loss_in_a_branch_loses_what_the_trunk_wrote(tmp_path: Path) -> None:
     power = fault("power", {"at": "3s"}, "crash", lose_unsynced=True)
     write(tmp_path, nemesis={**NEMESIS, "weights": {"reset": 1}}, faults=[power])

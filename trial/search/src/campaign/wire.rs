@@ -41,7 +41,7 @@ pub enum WorkerRequest {
 }
 
 /// A failing scenario to shrink.
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct ShrinkRequest {
     /// The scenario.
     #[serde(deserialize_with = "scenario")]
