@@ -104,6 +104,15 @@ class Image:
         files = {**layers, "config.json": self.config, "manifest.json": json.dumps(manifest).encode()}
         return tar(*(entry(name, it) for name, it in files.items()))
 
+    def write_dir(self, folder: Path) -> None:
+        """As `skopeo copy … dir:FOLDER` writes it."""
+        folder.mkdir()
+        for it in (self.config, *self.layers):
+            (folder / sha256(it).removeprefix("sha256:")).write_bytes(it)
+        manifest = {"config": {"digest": sha256(self.config)}, "layers": [{"digest": sha256(it)} for it in self.layers]}
+        (folder / "manifest.json").write_text(json.dumps(manifest))
+        (folder / "version").write_text("Directory Transport Version: 1.1\n")
+
     def write_layout(self, folder: Path, *tags: str) -> None:
         """With an index for two platforms."""
 

@@ -198,7 +198,7 @@ esac"""
     (project.folder / "docker").chmod(0o755)
     (project.folder / "stored").write_bytes(Image(busybox(), **config).archive())
     project.env = {"PATH": str(project.folder), "TRIAL_IMAGE_TOOL": "docker", "TRIAL_IMAGE_CACHE": "cache"}
-    assert "has no CMD" in project.new("--no-images", code=2)
+    assert "Dockerfile cannot be read" in project.new("--no-images", code=2)
     assert "$ echo $(id -u)" in project.new("--stack")
     assert project.nodes()["worker"]["ready"] == {"run": ["cat", "up"], "every": "1s", "timeout": "30s", "retries": 7}
     assert project.nodes()["worker"]["stop_signal"] == "SIGHUP"

@@ -1,7 +1,9 @@
 """Own disks, volumes and images. Needs Debian's `busybox-static`."""
 
+import bz2
 import gzip
 import json
+import lzma
 import shutil
 import tarfile
 from pathlib import Path
@@ -116,8 +118,11 @@ def test_every_form_of_an_image_gives_one_run(it: Project) -> None:
     image = Image(busybox(), Cmd=["sh", "-c", "ls -ilR /etc /usr; env; cat /proc/self/maps"])
     image.write_layout(it.folder / "layout", "a", "b")
     (it.folder / "shop.tar.gz").write_bytes(gzip.compress(image.archive(), 0))
+    (it.folder / "shop.tar.xz").write_bytes(lzma.compress(image.archive(), preset=0))
+    image.write_dir(it.folder / "dir")
     digests = set()
-    for name, cache in (("./layout:b", "../a"), ("shop.tar.gz:shop:1", "../bb"), (sha256(image.config), "../a")):
+    forms = {"./layout:b": "../a", "shop.tar.gz:shop:1": "../bb", "shop.tar.xz": "../c", "./dir": "../d"}
+    for name, cache in (forms | {sha256(image.config): "../a"}).items():
         it.variables["TRIAL_IMAGE_CACHE"] = cache
         it.run({"image": name})
         digests.add(it.digest())
@@ -154,8 +159,8 @@ def test_a_name_is_saved_from_a_tool_once_and_never_pulled(it: Project, tool: st
     image = Image(busybox(), Cmd=["echo", "hello"])
     (it.folder / "stored").write_bytes(image.archive())
     mocks = {
-        "skopeo": f"""'inspect --config --raw containers-storage:shop:1') echo '{image.config.decode()}';;
-            'copy containers-storage:shop:1 docker-archive:'*) /bin/mv stored "${{3#*:}}";;""",
+        "skopeo": f"""'inspect --config --raw containers-storage:localhost/shop:1') echo '{image.config.decode()}';;
+            'copy containers-storage:localhost/shop:1 docker-archive:'*) /bin/mv stored "${{3#*:}}";;""",
         "docker": f"""'image inspect shop:1') echo '{json.dumps([{"Id": "sha256:12"}])}';;
             'image save -o '*' sha256:12') /bin/mv stored "$4";;""",
     }
@@ -191,9 +196,12 @@ def test_a_bad_image_is_an_error(it: Project) -> None:
         (Image(good, architecture="arm64").archive(), "it is for linux/arm64"),
         (good, "make the archive with `docker save`"),
         (b"text" * 500, "no complete tar archive"),
+        (bz2.compress(good), "expand it with `bunzip2`"),
     ):
         (it.folder / "bad.tar").write_bytes(archive)
         assert why in it.run({"image": "bad.tar"}, code=2)
+    (it.folder / "bad.tar").write_bytes(bytes(range(256)) * 9)
+    assert it.run({"image": "bad.tar"}, code=2).endswith("no complete tar archive")
     assert sorted(path.name for path in it.folder.glob("../cache/*/*")) == ["lock", "sources"]
 
 

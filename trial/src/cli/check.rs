@@ -12,6 +12,7 @@ use super::{
     reports::{self, Findings},
     run_options::RunOptions,
 };
+use crate::starter::shell_line::{continued, shell_line};
 use crate::{
     live::recording,
     report::{
@@ -151,8 +152,7 @@ fn valid(scenario: &Scenario) -> String {
     let command = |it: &Program| {
         let variables = it.env.iter().map(|(name, value)| format!("{name}={value}"));
         let variables = it.pass_env.iter().map(|name| format!("{name}=${name}")).chain(variables);
-        let words: Vec<String> =
-            variables.chain(it.words().cloned()).map(|it| crate::report::commands::quoted(&it)).collect();
+        let line = continued(&shell_line(&Vec::from_iter(variables.chain(it.words().cloned()))), 8);
         let image = it.image.iter().map(|image| match (&it.entrypoint, &it.run[..]) {
             (None, []) => format!("(the command of the image {image})"),
             (None, _) => format!("(by the entry point of the image {image})"),
@@ -160,8 +160,10 @@ fn valid(scenario: &Scenario) -> String {
         });
         let volumes = (!it.volumes.is_empty()).then(|| format!("(volumes: {})", it.volumes.join(", ")));
         let file = it.env_file.as_ref().map(|file| format!("(variables of {file})"));
-        let words: Vec<String> = words.into_iter().chain(image).chain(volumes).chain(file).collect();
-        format!("      {} runs: {}\n", it.name, trial_model::printable::printable(&words.join(" ")))
+        let further =
+            image.chain(volumes).chain(file).map(|it| trial_model::printable::printable(&it).into_owned());
+        let parts = Vec::from_iter(Some(line).filter(|it| !it.is_empty()).into_iter().chain(further));
+        format!("      {} runs: {}\n", it.name, parts.join(" "))
     };
     let probe = |it: &Program| {
         let run = it.ready.as_ref()?.run.clone()?;

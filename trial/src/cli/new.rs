@@ -476,9 +476,9 @@ fn write_new(file: &Path, text: &str) -> Result<(), String> {
             .map_err(failed)?;
     }
     let mut options = OpenOptions::new();
-    // A recipe is also mounted as the commands of its image.
+    // A recipe, or a script that a Dockerfile writes, is mounted as a command.
     #[cfg(unix)]
-    if text.starts_with("#!") && !is_secret(file) {
+    if text.starts_with("#!") {
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o777);
     }
     let mut new = options.write(true).create_new(true).open(file).map_err(failed)?;

@@ -6,4 +6,5 @@ mod pods;
 pub mod clients;
 pub mod existing;
 pub mod programs;
+pub mod shell_line;
 pub mod stack;

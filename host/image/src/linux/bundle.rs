@@ -17,6 +17,9 @@ use super::{
 pub const LARGEST_METADATA: u64 = 4 << 20;
 const GZIP: &[u8] = b"\x1f\x8b";
 const ZSTD: &[u8] = b"\x28\xb5\x2f\xfd";
+const XZ: &[u8] = b"\xfd7zXZ\0";
+/// The most memory for the dictionary of xz, in KiB. `xz -9` needs 65 MiB.
+const XZ_MEMORY: u32 = 1 << 20;
 
 pub enum Bundle {
     Directory(PathBuf),
@@ -24,14 +27,23 @@ pub enum Bundle {
     Archive(PathBuf, BTreeMap<PathBuf, (u64, u64)>),
 }
 
-/// Reads gzip, zstd or plain bytes.
+/// Reads gzip, zstd, xz or plain bytes.
 pub fn decompressed(file: impl Read + 'static) -> io::Result<Box<dyn Read>> {
     let mut file = BufReader::with_capacity(1 << 16, file);
     Ok(match file.fill_buf()? {
         start if start.starts_with(GZIP) => Box::new(flate2::bufread::MultiGzDecoder::new(file)),
         start if start.starts_with(ZSTD) => Box::new(zstd::Decoder::with_buffer(file)?),
+        start if start.starts_with(XZ) => {
+            Box::new(lzma_rust2::XzReader::new_mem_limit(file, true, XZ_MEMORY))
+        }
+        start if is_bzip2(start) => return fail("it is compressed with bzip2; expand it with `bunzip2`"),
         _ => Box::new(file),
     })
+}
+
+/// The level stands between the two marks.
+fn is_bzip2(start: &[u8]) -> bool {
+    start.starts_with(b"BZh") && start.get(4..10) == Some(b"1AY&SY")
 }
 
 /// A path without `/` at its start, `.` and `..`. Fails if it leads above its root.
@@ -51,8 +63,8 @@ impl Bundle {
     /// A compressed archive is expanded into `scratch`.
     pub fn of_archive(path: &Path, scratch: &Path) -> io::Result<Bundle> {
         let (mut path, mut start) = (path.to_owned(), Vec::new());
-        File::open(&path)?.take(4).read_to_end(&mut start)?;
-        if start.starts_with(GZIP) || start == ZSTD {
+        File::open(&path)?.take(10).read_to_end(&mut start)?;
+        if [GZIP, ZSTD, XZ].iter().any(|it| start.starts_with(it)) || is_bzip2(&start) {
             let mut plain = decompressed(File::open(&path)?)?.take(MOST_BYTES + 1);
             path = scratch.join("expanded.tar");
             check_limits(0, io::copy(&mut plain, &mut File::create(&path)?)?)?;

@@ -48,8 +48,15 @@ pub fn each_entry(
 ) -> io::Result<()> {
     let (allowance, mut bytes) = (Cell::new(LARGEST_METADATA), 0_u64);
     for (nth, entry) in Archive::new(Limited(from, &allowance)).entries()?.enumerate() {
-        let mut entry =
-            entry.or_else(|why| fail(format!("it is no complete tar archive ({:.60})", why.to_string())))?;
+        let mut entry = entry.or_else(|why| {
+            // The error may quote the bytes of a header.
+            let why =
+                Some(why.to_string()).filter(|it| it.chars().all(|it| it == ' ' || it.is_ascii_graphic()));
+            fail(format!(
+                "it is no complete tar archive{}",
+                why.map_or(String::new(), |it| format!(" ({it:.60})"))
+            ))
+        })?;
         bytes = bytes.saturating_add(entry.size());
         check_limits(nth, bytes)?;
         allowance.set(u64::MAX);

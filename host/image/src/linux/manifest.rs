@@ -1,4 +1,5 @@
-//! Which config and which layers an image has, by OCI's `index.json` or by the `manifest.json` of `docker save`.
+//! Which config and which layers an image has, by OCI's `index.json` or by the `manifest.json` of `docker save`
+//! or of the `dir:` form.
 
 use std::io;
 
@@ -26,21 +27,22 @@ fn json(name: &str, bytes: &[u8]) -> io::Result<Value> {
     serde_json::from_slice(bytes).or_else(|error| fail(format!("{name} is damaged: {error}")))
 }
 
-fn blob_name(descriptor: &Value) -> io::Result<String> {
+/// The `dir:` form has its blobs at the top.
+fn blob_name(bundle: &Bundle, descriptor: &Value) -> io::Result<String> {
     match descriptor["digest"].as_str().and_then(hash_in) {
-        Some(hash) => Ok(format!("blobs/sha256/{hash}")),
+        Some(hash) => {
+            let flat =
+                [hash.to_owned(), format!("{hash}.manifest.json")].into_iter().find(|it| bundle.has(it));
+            Ok(flat.unwrap_or_else(|| format!("blobs/sha256/{hash}")))
+        }
         None => fail(format!("{} is no SHA-256 digest", descriptor["digest"])),
     }
 }
 
 fn read_blob(bundle: &Bundle, descriptor: &Value) -> io::Result<Vec<u8>> {
-    let name = blob_name(descriptor)?;
+    let name = blob_name(bundle, descriptor)?;
     let bytes = bundle.read(&name)?;
-    if name.ends_with(&sha256(&bytes)) {
-        Ok(bytes)
-    } else {
-        fail(format!("{name} does not match its digest"))
-    }
+    if name.contains(&sha256(&bytes)) { Ok(bytes) } else { fail(format!("{name} does not match its digest")) }
 }
 
 /// The entries of an index for Linux on this processor. That leaves out attestations.
@@ -75,6 +77,12 @@ impl Manifest {
         let read = |name| json(name, &bundle.read(name)?);
         if bundle.has("manifest.json") {
             let all = read("manifest.json")?;
+            if all.is_object() {
+                return match tag {
+                    Some(_) => fail("the `dir:` form has no tags"),
+                    None => Manifest::of(bundle, all),
+                };
+            }
             let it = choose(&Vec::from_iter(items(&all)), tag, |it| texts(&it["RepoTags"]))?;
             let Some(config) = it["Config"].as_str() else { return fail("manifest.json names no config") };
             return Ok(Manifest { config: bundle.read(config)?, layers: texts(&it["Layers"]) });
@@ -84,13 +92,18 @@ impl Manifest {
         }
         let tags_of =
             |it: &Value| TAG_ANNOTATIONS.iter().flat_map(|key| texts(&it["annotations"][key])).collect();
-        let follow = |descriptor: &Value| json("its manifest", &read_blob(bundle, descriptor)?);
-        let mut it = follow(choose(&runnable(&read("index.json")?)?, tag, tags_of)?)?;
+        let chosen = read_blob(bundle, choose(&runnable(&read("index.json")?)?, tag, tags_of)?)?;
+        Manifest::of(bundle, json("its manifest", &chosen)?)
+    }
+
+    /// Takes the manifest of an image, or an index of images for several platforms.
+    fn of(bundle: &Bundle, mut it: Value) -> io::Result<Manifest> {
         // Digests cannot form a cycle.
         while it["manifests"].is_array() {
-            it = follow(runnable(&it)?[0])?;
+            it = json("its manifest", &read_blob(bundle, runnable(&it)?[0])?)?;
         }
-        let layers = items(&it["layers"]).iter().map(blob_name).collect::<io::Result<_>>()?;
+        let layers =
+            items(&it["layers"]).iter().map(|it| blob_name(bundle, it)).collect::<io::Result<_>>()?;
         Ok(Manifest { config: read_blob(bundle, &it["config"])?, layers })
     }
 

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::Config;
 
-const ARCHIVES: [&str; 4] = [".tar", ".tar.gz", ".tgz", ".tar.zst"];
+const ARCHIVES: [&str; 7] = [".tar", ".tar.gz", ".tgz", ".tar.zst", ".tar.xz", ".txz", ".tar.bz2"];
 
 /// A `tag` chooses one of several images.
 pub enum ImageSource {
@@ -50,7 +50,11 @@ impl ImageSource {
         }
         match path.metadata() {
             Ok(it) if it.is_file() => Ok(ImageSource::Archive { path, tag }),
-            Ok(_) if path.join("manifest.json").is_file() && path.join("repositories").is_file() => {
+            // An unpacked `docker save`, or the `dir:` form of Podman and skopeo.
+            Ok(_)
+                if path.join("manifest.json").is_file()
+                    && ["repositories", "version"].iter().any(|it| path.join(it).is_file()) =>
+            {
                 Ok(ImageSource::Layout { path, tag })
             }
             Ok(_) if tag.is_some() => fail(format!("{file} is no OCI layout, so it has no tags")),

@@ -61,7 +61,12 @@ impl StoredImage {
         }
         let mut errors = Vec::new();
         for tool in tools {
-            match tool.look_up(name) {
+            // Podman builds under `localhost/`, and finds a short name there. skopeo reads it as one of Docker Hub.
+            let as_built = |error| match tool.command {
+                "skopeo" => tool.look_up(&format!("localhost/{name}")).or(Err(error)),
+                _ => Err(error),
+            };
+            match tool.look_up(name).or_else(as_built) {
                 Ok(image) => return Ok(image),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => errors.push(format!("{}: {error}", tool.command)),

@@ -23,7 +23,7 @@ const SHIPPED: [(&str, &str); 3] = [
     ("transaction.state.log.replication.factor", "1"),
 ];
 /// The scripts of images that make settings of the variables, and start Kafka.
-const STARTERS: [&str; 6] = [
+pub(super) const STARTERS: [&str; 6] = [
     "/docker/run",
     "/docker/launch",
     "/docker/configure",
@@ -38,7 +38,7 @@ pub(crate) struct Container<'a> {
     pub(crate) commands: Vec<ShellCommand>,
     /// What its commands assign to Kafka's variables, and whether under a condition.
     assigned: Vec<(Variable, bool)>,
-    /// The commands of the init containers of its pod.
+    /// The commands of the init containers of its pod, or the `RUN` lines of its Dockerfile.
     earlier: Vec<ShellCommand>,
     budget: &'a Budget,
 }
@@ -62,14 +62,20 @@ impl<'a> Container<'a> {
         };
         let mut shell = Shell::new(&service.environment, &scripts, budget);
         if let Some((_, place)) = service.command.as_ref().or(service.entrypoint.as_ref()) {
-            shell.execute(&service.words(), place)?;
+            // Options alone are arguments of the image's entry point.
+            let mut words = service.words();
+            words.splice(
+                ..0,
+                words.first().is_some_and(|it| it.starts_with('-')).then(|| "entrypoint".into()),
+            );
+            shell.execute(&words, place)?;
         }
         Ok(Container {
             service,
             image: Image::of(&service.image),
             commands: shell.commands,
             assigned: shell.assigned,
-            earlier: Vec::new(),
+            earlier: service.runtime.dockerfile.iter().flat_map(|it| it.commands.clone()).collect(),
             budget,
         })
     }
@@ -144,6 +150,14 @@ impl<'a> Container<'a> {
             let is_script = path.ends_with(".sh") || path.starts_with(['/', '.']) && !path.contains("bin/");
             is_script && !is_tool && !is_of_image
         })
+    }
+
+    /// Whether it starts nothing but Kafka's CLI tools, and what a script needs to wait for a broker.
+    pub(crate) fn runs_only_tools(&self) -> bool {
+        const OF_SCRIPTS: &str =
+            "[ [[ : true echo printf set sleep exit break continue return test read nc cub grep cat tail cd";
+        let is_tool = |name: &str| name.starts_with("kafka-") || OF_SCRIPTS.split(' ').any(|it| it == name);
+        self.commands.iter().all(|it| is_tool(program_name(&it.words[0])))
     }
 
     pub(crate) fn is_zookeeper(&self) -> bool {
@@ -275,10 +289,34 @@ impl<'a> Container<'a> {
             "set under a condition, and the last value counts for all nodes",
             std::collections::BTreeSet::from_iter(conditional),
         );
+        self.note_build(cluster);
         self.add_users(cluster)?;
         let (name, count) = (service.name.clone(), service.replicas.unwrap_or(1));
         let (version, settings) = (self.image.version, self.known(last_of_each(settings), cluster)?);
         ExistingNode { name, count, version, settings, ..ExistingNode::default() }.with_roles()
+    }
+
+    /// Notes what its Dockerfile may do to the settings, beyond what is read.
+    fn note_build(&self, cluster: &mut ExistingCluster) {
+        let Some(built) = &self.service.runtime.dockerfile else { return };
+        let name = shown(&self.service.name);
+        for why in &built.unread {
+            cluster.note_unread(format!("settings of `{name}` may be missing: {why}"));
+        }
+        if self.image.family == ImageFamily::Unknown && !built.base.is_empty() {
+            cluster.note_unread(format!(
+                "`{name}` is built on {}: settings that it makes itself are missing",
+                shown(&built.base)
+            ));
+        }
+        // An edit of a file of settings has its own note.
+        for step in built.unfollowed.iter().filter(|it| !it.words.concat().contains(".properties")) {
+            cluster.note_unread(format!(
+                "{}: what `{}` does to `{name}` is not read",
+                step.place,
+                shown(&step.words[0])
+            ));
+        }
     }
 
     /// Fills in the container's variables, and removes the settings whose values are known only when it runs.
@@ -504,12 +542,6 @@ impl<'a> Container<'a> {
             cluster.note(format!(
                 "{} is mounted, but not read: the image takes its settings elsewhere",
                 shown(unused)
-            ));
-        }
-        if service.is_built {
-            cluster.note_unread(format!(
-                "`{}` is built: what its Dockerfile sets is not read",
-                shown(&service.name)
             ));
         }
         let is_set = |key: &str| base.iter().chain(&settings).any(|it| it.key == key);

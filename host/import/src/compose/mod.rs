@@ -50,7 +50,9 @@ pub(super) fn describe(
     cluster: &mut ExistingCluster,
     query: Option<&mut ServiceQuery>,
 ) -> Result<Vec<ShellCommand>, PropertiesError> {
-    let project = project::project(files)?;
+    let mut project = project::project(files)?;
+    let mut services = Vec::from_iter(project.started.iter_mut().chain(&mut project.dormant));
+    dockerfile::read_all(&mut services, &project.name, files.budget)?;
     let started = project.started.iter().filter(|service| service.replicas != Some(0));
     let containers = started.map(|it| Container::of(it, files.budget)).collect::<Result<Vec<_>, _>>()?;
     let zookeepers: Vec<&Container<'_>> = containers.iter().filter(|it| it.is_zookeeper()).collect();
@@ -99,12 +101,7 @@ pub(super) fn describe(
             let node = nodes.iter().map(|it| &it.1).find(|it| it.name == container.service.name);
             let before = nodes.iter().map(|it| &it.1).take_while(|it| it.name != container.service.name);
             let next = 1 + before.filter(|it| it.is_broker).map(|it| it.count).sum::<u32>();
-            query.found.push(stack::service_of(
-                container,
-                node.zip(Some(next)),
-                &project.name,
-                files.budget,
-            )?);
+            query.found.push(stack::service_of(container, node.zip(Some(next)), &project.name));
         }
         let stopped = project.started.iter().filter(|it| it.replicas == Some(0)).map(|it| (it, Vec::new()));
         for (it, profiles) in stopped.chain(project.dormant.iter().map(|it| (it, it.profiles.clone()))) {

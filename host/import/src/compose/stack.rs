@@ -6,9 +6,13 @@ use std::{
     time::Duration,
 };
 
-pub use super::dockerfile::{Dockerfile, normal};
+pub use super::dockerfile::{
+    BuildStep, Dockerfile, EntrySource, ImageEntry, Language, PackageInstall, fits, name_of, names_in,
+    normal, relative,
+};
 use super::{container::Container, images::ImageFamily, uses_tools};
-use crate::{ExistingNode, PropertiesError, commands::ToolOptions, files::Budget, listed, shell::UNKNOWN};
+pub use crate::shell::started::{StartedCommand, started_commands};
+use crate::{ExistingNode, commands::ToolOptions, listed, shell::UNKNOWN};
 
 /// A service of a compose project.
 #[derive(Clone, Debug, Default)]
@@ -22,7 +26,7 @@ pub struct ComposeService {
     pub images: Vec<String>,
     /// The folder of its `build`.
     pub context: Option<PathBuf>,
-    /// Its Dockerfile, if that can be read.
+    /// Its Dockerfile, or that of the service which builds its image.
     pub dockerfile: Option<Dockerfile>,
     /// Replaces the image's entry point and command.
     pub entrypoint: Option<Vec<String>>,
@@ -163,8 +167,7 @@ pub(super) fn service_of(
     container: &Container<'_>,
     node: Option<(&ExistingNode, u32)>,
     project: &str,
-    budget: &Budget,
-) -> Result<ComposeService, PropertiesError> {
+) -> ComposeService {
     let service = container.service;
     let mut it = service.runtime.clone();
     it.name.clone_from(&service.name);
@@ -185,21 +188,23 @@ pub(super) fn service_of(
         it.notes.push(format!("variables without a value: {}", listed(&service.outside.unset)));
     }
     let has_tools = container.image.is_of_kafka() || container.image.family == ImageFamily::Lookalike;
+    // An application may be built on Kafka's image, or create its topics before it starts.
+    let is_of_tools = match service.is_built {
+        true => uses_tools(container) && container.runs_only_tools(),
+        false => has_tools || uses_tools(container),
+    };
     it.role = match node {
         Some((node, first)) if node.is_broker => ServiceRole::Broker(first, addresses(container, node, &it)),
         Some(_) => ServiceRole::Controller,
         None if container.is_zookeeper() => ServiceRole::ZooKeeper,
-        None if !service.is_built && (has_tools || uses_tools(container)) => {
+        None if is_of_tools => {
             let all = container.commands.iter().filter_map(|it| ToolOptions::of(it, "kafka-topics"));
             let created = all.filter(|it| it.has("--create")).filter_map(|it| it.get("--topic"));
             ServiceRole::KafkaTools(created.filter(|it| !it.contains(UNKNOWN)).map(str::to_owned).collect())
         }
         None => ServiceRole::Other,
     };
-    if let Some(context) = it.context.as_ref().filter(|_| it.role == ServiceRole::Other) {
-        it.dockerfile = Dockerfile::read(context, &service.build, budget, &service.place)?;
-    }
-    Ok(it)
+    it
 }
 
 /// Where clients reach a broker. The advertised addresses come first.

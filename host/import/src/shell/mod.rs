@@ -5,6 +5,7 @@
 
 mod tokens;
 mod expansion;
+pub(crate) mod started;
 
 use std::{collections::BTreeMap, rc::Rc};
 

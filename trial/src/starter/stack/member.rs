@@ -8,7 +8,7 @@ use trial_model::printable::printable;
 use trial_sim::scenario::readiness::Dependency;
 
 use super::recipes::Recipe;
-use crate::report::commands::quoted;
+use crate::starter::shell_line::{continued, shell_line};
 
 #[derive(Clone, Copy, Default, PartialEq)]
 pub enum MemberKind {
@@ -51,6 +51,10 @@ pub struct Member {
     pub became: String,
     /// What the user must install or build.
     pub needs: Vec<String>,
+    /// Whether it is code of the user's: built, typed, or a lasting command that is no known server.
+    pub is_application: bool,
+    /// Whether it is left out only because its image or its command is not known here.
+    pub is_unavailable: bool,
     /// What its image would run without `entrypoint` and `run`.
     pub of_image: (Vec<String>, Vec<String>),
     pub entrypoint: Option<Vec<String>>,
@@ -92,17 +96,23 @@ impl ServiceLine {
         let mut out = String::new();
         for line in lines {
             out += &row(&line.name, &line.is);
-            out.extend(line.runs.iter().map(|it| row("", &format!("$ {it}"))));
+            out.extend(
+                line.runs.iter().map(|it| format!("  {:width$}  $ {}\n", "", continued(it, width + 4))),
+            );
             out.extend(line.needs.iter().map(|it| row("", &format!("MISSING: {it}"))));
+        }
+        if lines.iter().any(|it| !it.needs.is_empty()) {
+            out += "\n  Supply what is missing, and repeat this command with `--force`.\n";
         }
         out
     }
 }
 
-fn shell_line(words: &[String]) -> String {
+/// The line of `sh -c` is what the user has written.
+fn shown_command(words: &[String]) -> String {
     match words {
         [shell, flag, line] if shell == "sh" && flag == "-c" => line.trim().into(),
-        _ => Vec::from_iter(words.iter().map(|it| quoted(it))).join(" "),
+        _ => shell_line(words),
     }
 }
 
@@ -185,7 +195,7 @@ impl Member {
         let probe = if let Probe::Run(words) = &self.probe { Some(words) } else { None };
         let all = [&own].into_iter().chain(probe).chain(self.destinations.iter().map(|it| &it.run));
         let mut runs: Vec<String> =
-            all.chain([&self.prepare]).filter(|it| !it.is_empty()).map(|it| shell_line(it)).collect();
+            all.chain([&self.prepare]).filter(|it| !it.is_empty()).map(|it| shown_command(it)).collect();
         runs.dedup();
         ServiceLine { name: self.name.clone(), is: parts.join("; "), runs, needs: self.needs.clone() }
     }

@@ -4,6 +4,8 @@
 //! - `member`: what a service has become.
 //! - `services`: decides that, with `catalog`, `recipes` and `local`.
 //! - `other_servers`: what to type for a well-known server without a recipe.
+//! - `mounts`, `extracted`, `wrappers`: the files of a Dockerfile, a layered jar, and a database behind a script.
+//! - `startable`, `packages`, `missing`: what a local command lacks, and what the user must type.
 //! - `volumes`, `readiness`: the volumes of a program, and when it starts.
 //! - `supervision`: how it is stopped and restarted.
 //! - `traffic`: the load and `verify`.
@@ -20,6 +22,12 @@ mod catalog;
 mod recipes;
 mod other_servers;
 mod local;
+mod mounts;
+mod extracted;
+mod wrappers;
+mod startable;
+mod packages;
+mod missing;
 mod volumes;
 mod readiness;
 mod supervision;
@@ -115,18 +123,14 @@ pub fn describe(
     }
     options.without.iter().try_for_each(|name| stack.position("--without", name).map(drop))?;
     stack.add_stubs()?;
+    stack.require_application()?;
     stack.take_readiness()?;
+    stack.log_in_to_databases();
     stack.add_load(request.inputs)?;
     stack.add_verify(request.verify)?;
     stack.order();
     stack.publish_ports();
-    if !stack.members.iter().any(|it| it.kind == MemberKind::Program) {
-        let lines = stack.members.iter().filter(|it| it.became.starts_with("left out"));
-        let lines: String = lines.map(|it| format!("; `{}` is {}", it.name, it.became)).collect();
-        return Err(format!(
-            "there is no program to run: give your application by `--run NAME=COMMAND`{lines}"
-        ));
-    }
+    stack.note_system_packages();
     let topics = Vec::from_iter(cluster.topics.iter().map(|it| it.name.clone()));
     let mut scenario = stack.topology(cluster, request.inputs)?;
     stack.hide_secrets(topics);
@@ -150,6 +154,38 @@ pub fn without_programs(services: &[ComposeService]) -> Vec<ServiceLine> {
 }
 
 impl Stack<'_> {
+    /// Fails if nothing of the user's would run.
+    fn require_application(&mut self) -> Result<(), String> {
+        let programs = Vec::from_iter(self.members.iter().filter(|it| it.kind == MemberKind::Program));
+        let unavailable =
+            Vec::from_iter(self.members.iter().filter(|it| it.is_unavailable).map(|it| it.name.as_str()));
+        if programs.iter().any(|it| it.is_application) {
+            return Ok(());
+        }
+        let lines = self
+            .members
+            .iter()
+            .filter(|it| it.became.starts_with("left out") && (it.is_unavailable || unavailable.is_empty()));
+        let lines: String = lines.map(|it| format!("; `{}` is {}", it.name, it.became)).collect();
+        if !unavailable.is_empty() {
+            let is_built =
+                |it: &ComposeService| it.context.is_some() && unavailable.contains(&it.name.as_str());
+            let (verb, names) =
+                (if self.services.iter().any(is_built) { "build" } else { "pull" }, unavailable.join(" "));
+            let flag = if self.options.no_images { " without `--no-images`" } else { "" };
+            return Err(format!(
+                "none of your own services would run{lines}. Or get the images with `docker compose {verb} {names}`, and repeat this command{flag}"
+            ));
+        }
+        if programs.is_empty() {
+            return Err(format!(
+                "there is no program to run: give your application by `--run NAME=COMMAND`{lines}"
+            ));
+        }
+        self.notes.push("only servers and jobs run: give your application by `--run NAME=COMMAND`".into());
+        Ok(())
+    }
+
     /// The member that an option names.
     fn position(&self, option: &str, name: &str) -> Result<usize, String> {
         let named = self.members.iter().position(|it| it.name == name);

@@ -19,6 +19,7 @@ use super::{
     local::Layout,
     member::{Member, MemberKind, Probe, given},
     services::{base_of, words_in},
+    startable::{Lack, needs_of},
     supervision::span,
 };
 
@@ -99,7 +100,14 @@ impl Stack<'_> {
     ) {
         let test = health.test.as_deref().unwrap_or_default();
         let command = layout.map_or(test.to_vec(), |it| it.command(test));
-        let missing = layout.and_then(|it| it.missing(&command)).map(str::to_owned);
+        let lacks = layout.map(|it| needs_of(&command, &member.env, &it.home, it).lacks).unwrap_or_default();
+        let missing = lacks.into_iter().find_map(|lack| match lack {
+            Lack::Program(word) => Some(word),
+            Lack::File(file) | Lack::NotExecutable(file) | Lack::CarriageReturns(file) => {
+                Some(self.folder.typed(&file))
+            }
+            _ => None,
+        });
         let is_own_test = missing.is_none() || of_request(test, &service.name).is_some();
         member.patience = attempts(health, is_own_test && member.database.is_none());
         // A database answers its health check already while its init scripts run. Its port opens afterwards.
@@ -144,7 +152,8 @@ impl Stack<'_> {
         Ok(())
     }
 
-    /// Fills `after`. An application on the host starts after `docker compose up`, and after the jobs that precede it.
+    /// Fills `after`. A command on the host starts after `docker compose up`, and after the jobs that precede it. A job also
+    /// waits for the applications that precede it.
     pub(super) fn order(&mut self) {
         let programs = self.members.iter().filter(|it| it.kind == MemberKind::Program);
         // What each can be waited for, beyond its start.
@@ -154,7 +163,7 @@ impl Stack<'_> {
             _ => Some(StartCondition::Healthy),
         };
         let programs: BTreeMap<String, _> = programs.map(|it| (it.name.clone(), condition(it))).collect();
-        let mut earlier = BTreeSet::new();
+        let (mut earlier, mut applications) = (BTreeSet::new(), BTreeSet::new());
         for member in self.members.iter_mut().filter(|it| it.kind == MemberKind::Program) {
             let service = |name: &String| self.services.iter().find(|it| it.name == *name);
             let own = service(&member.name);
@@ -177,10 +186,14 @@ impl Stack<'_> {
                 },
             }));
             if own.is_none() {
-                member.after.extend(earlier.iter().cloned().map(|name| Dependency { name, condition: None }));
+                let awaited =
+                    earlier.iter().chain(applications.iter().filter(|_| member.probe == Probe::Exit));
+                member.after.extend(awaited.cloned().map(|name| Dependency { name, condition: None }));
             }
             if own.is_some() || member.probe == Probe::Exit {
                 earlier.insert(member.name.clone());
+            } else {
+                applications.insert(member.name.clone());
             }
         }
     }

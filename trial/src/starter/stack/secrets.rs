@@ -44,6 +44,10 @@ impl Stack<'_> {
             }
             let file = files.entry(member.name.clone()).or_default();
             secrets.mask_urls(member, service, file);
+            // The commands of a Dockerfile have the values of its arguments.
+            if service.is_some_and(|it| it.dockerfile.is_some()) {
+                secrets.mask(&mut member.needs, None, &mut VariableFile::default());
+            }
             secrets.take_headers(member, file);
         }
         for nth in 0..self.members.len() {

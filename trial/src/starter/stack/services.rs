@@ -12,11 +12,13 @@ use trial_serve::existing::{
 use super::{
     Stack,
     catalog::ImageName,
-    local::{Layout, is_installed},
+    local::{Layout, path_with},
     member::{Member, MemberKind, Probe, given},
+    missing::building,
     other_servers::other_server,
     readiness,
     recipes::{self, Recipe},
+    startable::{Lack, needs_of},
     volumes::with_secret_files,
 };
 use crate::starter::programs::words_of;
@@ -80,7 +82,15 @@ impl Stack<'_> {
             _ if typed.is_none() && ImageName::of(base_of(service)).is_registry() => self.registry(service),
             _ => self.program_of(service, typed).unwrap_or_else(|why| {
                 let became = format!("left out: {why}. Give a command by `--run {name}=COMMAND`");
-                Member { needs: Vec::from_iter(other_server(service)), ..Member::absent(name, became) }
+                let needs = service
+                    .context
+                    .as_ref()
+                    .map(|_| format!("its command. Use `--run {name}=COMMAND`, or {}", building(service)));
+                Member {
+                    needs: Vec::from_iter(other_server(service).or(needs)),
+                    is_unavailable: true,
+                    ..Member::absent(name, became)
+                }
             }),
         };
         let is_further = |it: &&String| *it != name && *it != "localhost" && is_host_name(it);
@@ -119,9 +129,11 @@ impl Stack<'_> {
     /// Fails with the reason why it cannot run.
     fn program_of(&mut self, service: &ComposeService, typed: Option<&str>) -> Result<Member, String> {
         let mut member = Member::new(&service.name, MemberKind::Program, "");
-        let words = words_in(service);
         let recipe = Recipe::of(base_of(service));
-        let server = recipe.filter(|it| it.starts_server(service));
+        let unwrapped = recipe.filter(|it| it.is_database()).and_then(|it| self.unwrapped(service, it));
+        let plain = unwrapped.as_ref().unwrap_or(service);
+        let words = words_in(plain);
+        let server = recipe.filter(|it| it.starts_server(plain));
         let mut images = service.images.iter().filter(|_| typed.is_none() && !self.options.no_images);
         let image = images.find_map(|it| Some((it, trial_image::inspect(it, &self.folder.root).ok()?)));
         member.env = service
@@ -147,14 +159,24 @@ impl Stack<'_> {
             member.probe = recipe.probe(&words, &member.env);
             member.database = Some((recipe, recipe.login(&words, &with_secret_files(service, &member.env))));
         }
-        match (image, recipe.filter(|it| it.can_run(service))) {
+        match (image, recipe.filter(|it| it.can_run(plain))) {
             (Some((name, config)), _) => self.take_image(service, name, config, &mut member),
-            (None, Some(recipe)) if typed.is_none() => self.take_recipe(service, recipe, &mut member),
+            (None, Some(recipe)) if typed.is_none() => {
+                self.take_recipe(plain, recipe, &mut member);
+                if unwrapped.is_some() {
+                    self.wrap(service, recipe, &mut member);
+                }
+                let needs =
+                    self.missing_of_dockerfile(service, &member.run, &Layout::of(service, self.folder));
+                member.needs.extend(needs);
+            }
             (None, _) => self.take_local(service, typed, &mut member)?,
         }
         if server.is_none() && readiness::is_job(service, recipe.is_some(), self.services) {
             member.probe = Probe::Exit;
         }
+        member.is_application =
+            typed.is_some() || recipe.is_none() && (service.context.is_some() || member.probe != Probe::Exit);
         member.fields.extend(given(json!({
             "count": Some(service.replicas).filter(|it| *it > 1),
             "own_disk": !member.fields.contains_key("image"),
@@ -190,18 +212,22 @@ impl Stack<'_> {
         typed: Option<&str>,
         member: &mut Member,
     ) -> Result<(), String> {
-        let layout = Layout::of(service, self.folder);
+        let (layout, built) =
+            (Layout::of(service, self.folder), service.dockerfile.clone().unwrap_or_default());
         member.env.values_mut().for_each(|value| *value = layout.text(value));
         if let Some(command) = typed {
-            self.take_command(command, &layout.home, member);
+            self.take_command(command, &layout, member);
         } else {
-            member.run = layout.command(&words_in(service));
+            member.run = layout.command(&self.with_whole_jar(service, &words_in(service), &layout));
             let first = member.run.first().filter(|it| !it.starts_with('-'));
             let is_runtime =
                 ImageName::of(base_of(service)).is_runtime() || Recipe::of(base_of(service)).is_some();
             match (&service.context, service.images.first()) {
                 (Some(_), _) if first.is_none() => {
-                    return Err("its Dockerfile is missing, or has no CMD".into());
+                    let without = || {
+                        format!("its Dockerfile has no CMD, and the command of {} is not known", built.base)
+                    };
+                    return Err(built.unread.first().cloned().unwrap_or_else(without));
                 }
                 (None, Some(image)) if first.is_none() || !is_runtime => {
                     return Err(format!("the image {image} is not available here"));
@@ -209,15 +235,18 @@ impl Stack<'_> {
                 (None, None) if first.is_none() => return Err("it has no image".into()),
                 _ => {}
             }
-            let name = &service.name;
-            member.needs.extend(layout.missing(&member.run).map(|it| {
-                format!("`{it}`. Install or build it, or use `--run {name}=COMMAND` or `--without {name}`")
-            }));
+            let needs = needs_of(&member.run, &member.env, &layout.home, &layout);
+            member.needs = self.missing_of_dockerfile(service, &member.run, &layout);
+            member.needs.extend(self.missing_of_command(&service.name, &needs.lacks, &built, &layout));
+            if !layout.own_path.is_empty() {
+                let programs = needs.programs.iter().map(String::as_str).chain(["node", "python", "java"]);
+                member.env.extend(path_with(&layout.own_path, programs).map(|it| ("PATH".into(), it)));
+            }
             self.work_in(&layout.home, member);
         }
-        let volumes = self.volumes(service, member, Some(&layout));
+        let mut volumes = self.volumes(service, member, Some(&layout));
+        self.add_mounts(service, &layout, member, &mut volumes);
         member.fields.extend(given(json!({ "volumes": volumes })));
-        let built = service.dockerfile.clone().unwrap_or_default();
         self.choose_probe(service, &service.health.or(&built.health), &built.exposed, Some(&layout), member);
         member.stop_signal = built.stop_signal;
         Ok(())
@@ -231,9 +260,9 @@ impl Stack<'_> {
         }
     }
 
-    /// Takes a command that the user has typed. It runs in `home`, unless its files count from the present directory.
-    fn take_command(&self, command: &str, home: &Path, member: &mut Member) {
-        let mut rest = command.trim();
+    /// Takes a command that the user has typed. It runs in the home of `layout`, unless its files count from the present directory.
+    fn take_command(&self, command: &str, layout: &Layout<'_>, member: &mut Member) {
+        let (mut rest, home) = (command.trim(), &layout.home);
         while let Some((word, after)) = rest.split_once(' ')
             && let Some((name, value)) = word.split_once('=')
             && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
@@ -249,8 +278,10 @@ impl Stack<'_> {
             if paths.any(|it| here.join(it).exists() && !home.join(it).exists()) { here } else { home };
         self.work_in(directory, member);
         (member.run, member.is_on_host) = (words_of(rest), true);
-        let missing = member.run.first().filter(|it| !is_installed(it) && !directory.join(it).is_file());
-        member.needs.extend(missing.map(|it| format!("`{it}`. Install or build it")));
+        // The user knows whether a command can work without the network, and without root.
+        let mut lacks = needs_of(&member.run, &member.env, directory, layout).lacks;
+        lacks.retain(|it| !matches!(it, Lack::Download(_) | Lack::Root(_)));
+        member.needs.extend(self.missing_of_command(&member.name, &lacks, &Default::default(), layout));
     }
 
     /// Adds an application that the compose file lacks.
@@ -258,7 +289,8 @@ impl Stack<'_> {
         let mut member = Member::new(name, MemberKind::Program, "");
         let address = self.bootstrap();
         member.env = ["BOOTSTRAP", "KAFKA_BOOTSTRAP_SERVERS"].map(|it| (it.into(), address.clone())).into();
-        self.take_command(command, &self.folder.here, &mut member);
+        self.take_command(command, &Layout::plain(self.folder), &mut member);
+        member.is_application = true;
         member.set("own_disk", true);
         if !self.services.is_empty() {
             member.became += ", with the published ports on localhost";

@@ -1,6 +1,6 @@
 //! What drives and judges a stack: the load, and `verify`.
 
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 
 use serde_json::{Map, Value, json};
 use trial_services::http::Url;
@@ -10,6 +10,7 @@ use super::{
     local::{Layout, is_installed},
     member::{Destination, Member, MemberKind, Probe, given},
     services::REGISTRY,
+    startable::{Lack, is_shell_script, needs_of},
 };
 use crate::{report::commands::quoted, starter::programs::words_of};
 
@@ -160,10 +161,9 @@ impl Stack<'_> {
         Ok(Destination { on: Some(name.clone()), ..destination })
     }
 
-    /// A command for `verify`. A client of a database gets its login, and runs in the database's image if only that has it.
-    fn query(&self, command: &str, verify: &mut Member) -> Destination {
-        let words: Vec<&str> =
-            command.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)).collect();
+    /// The database whose client a command line names, with its login and that client.
+    fn database_of(&self, line: &str) -> Option<(&Member, &BTreeMap<String, String>, &'static str)> {
+        let words: Vec<&str> = line.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)).collect();
         let databases = self.members.iter().filter_map(|it| {
             let (recipe, login) = it.database.as_ref()?;
             Some((it, login, *recipe.clients.iter().find(|it| words.contains(it))?))
@@ -173,10 +173,47 @@ impl Stack<'_> {
                 it.hosts.iter().chain([&it.name]).cloned().chain(it.ports.iter().map(|it| it.0.to_string()));
             names.any(|it| words.contains(&it.as_str()))
         };
+        databases.min_by_key(|it| !is_named(it.0))
+    }
+
+    /// Gives each typed command the login of the database whose client it runs, also in a script.
+    pub(super) fn log_in_to_databases(&mut self) {
+        let layout = Layout::plain(self.folder);
+        for nth in 0..self.members.len() {
+            let member = &self.members[nth];
+            let is_typed =
+                nth >= self.services.len() || self.options.run.iter().any(|it| it.0 == member.name);
+            if !is_typed || member.kind != MemberKind::Program || member.database.is_some() {
+                continue;
+            }
+            let workdir = member.fields.get("workdir").and_then(Value::as_str).unwrap_or_default();
+            let (line, directory) = (member.run.join(" "), self.folder.root.join(workdir));
+            let script =
+                |word: &str| layout.read(word, &directory).filter(|text| is_shell_script(word, text));
+            let text =
+                line.split_whitespace().filter_map(script).fold(line.clone(), |all, it| all + " " + &it);
+            for (name, value) in self.database_of(&text).map(|it| it.1.clone()).unwrap_or_default() {
+                self.members[nth].env.entry(name).or_insert(value);
+            }
+        }
+    }
+
+    /// A command for `verify`. A client of a database gets its login, and runs in the database's image if only that has it.
+    fn query(&self, command: &str, verify: &mut Member) -> Destination {
         let here = self.folder.inside(&self.folder.here).filter(|it| !it.is_empty());
         let mut run = words_of(&here.map_or(command.into(), |it| format!("cd {} && {command}", quoted(&it))));
         let mut on = None;
-        if let Some((database, login, client)) = databases.min_by_key(|it| !is_named(it.0)) {
+        let database = self.database_of(command);
+        let lacks =
+            needs_of(&words_of(command), &verify.env, &self.folder.here, &Layout::plain(self.folder)).lacks;
+        verify.needs.extend(lacks.into_iter().filter_map(|lack| match lack {
+            Lack::Program(word) if database.is_none_or(|it| it.2 != word) => {
+                Some(format!("`{word}`. Install it"))
+            }
+            Lack::File(file) => Some(format!("`{}`. Create it", self.folder.typed(&file))),
+            _ => None,
+        }));
+        if let Some((database, login, client)) = database {
             if !is_installed(client) && database.fields.contains_key("image") {
                 (run, on) = (words_of(command), Some(database.name.clone()));
             } else if !is_installed(client) {

@@ -7,7 +7,7 @@ use std::{
 
 use serde_json::json;
 use trial_serve::existing::{
-    stack::{ComposeService, ComposeVolume},
+    stack::{ComposeService, ComposeVolume, EntrySource},
     text_of,
 };
 
@@ -48,14 +48,16 @@ impl Stack<'_> {
         let data = member.database.iter().flat_map(|it| it.0.data).copied();
         let data: Vec<&str> = data.chain(service.environment.get("PGDATA").map(String::as_str)).collect();
         // The Dockerfile of a database adds its scripts and settings.
-        let copies = service
-            .dockerfile
-            .iter()
-            .flat_map(|it| &it.copies)
-            .filter(|it| is_recipe && it.1.parent().is_some());
-        let mut all: BTreeMap<String, ComposeVolume> = copies
-            .map(|(local, seen)| (seen.to_string_lossy().into(), ComposeVolume::Bind(local.clone(), true)))
-            .collect();
+        let entries = service.dockerfile.iter().flat_map(|it| &it.entries);
+        let copies = entries.filter(|it| is_recipe && it.target.parent().is_some()).filter_map(|entry| {
+            let volume = match &entry.source {
+                EntrySource::Local(local) if local.exists() => ComposeVolume::Bind(local.clone(), true),
+                EntrySource::Text(text) => ComposeVolume::Content(text.clone()),
+                _ => return None,
+            };
+            Some((entry.target.to_string_lossy().into(), volume))
+        });
+        let mut all: BTreeMap<String, ComposeVolume> = copies.collect();
         all.extend(service.volumes.clone());
         let (mut out, mut tmpfs) = (Vec::new(), BTreeSet::new());
         for (mut target, volume) in all {

@@ -75,6 +75,10 @@ impl Recipe {
         }
     }
 
+    pub fn is_database(&self) -> bool {
+        self.kind == RecipeKind::Database
+    }
+
     /// Whether the script can stand in for the image of a service.
     pub fn can_run(&self, service: &ComposeService) -> bool {
         self.kind != RecipeKind::Database || self.starts_server(service)

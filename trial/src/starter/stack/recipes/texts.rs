@@ -23,7 +23,8 @@ pub struct MountedFile {
 
 pub fn mounted_files(service: &ComposeService) -> Vec<MountedFile> {
     let name_of = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let mut sources = Vec::from_iter(service.dockerfile.iter().flat_map(|it| it.copies.clone()));
+    let copies = service.dockerfile.iter().flat_map(|it| it.copies());
+    let mut sources = Vec::from_iter(copies.map(|(local, seen)| (local.clone(), seen.clone())));
     let mut files = Vec::new();
     for (target, volume) in &service.volumes {
         match volume {
