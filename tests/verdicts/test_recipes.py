@@ -93,7 +93,7 @@ def test_the_command_to_type_counts_from_the_present_directory(tmp_path: Path) -
         ("image: minio/minio, entrypoint: sh -c 'mc alias set minio http://minio:9000'", None),
         ("image: debezium/connect", "8083/connectors"),
         ("image: confluentinc/cp-kafka-connect, environment: [CONNECT_REST_PORT=8084]", "8084/connectors"),
-        ("image: confluentinc/cp-kafka-connect, command: bash /start.sh, volumes: [./1.sh:/start.sh]", "8083/connectors"),
+        ("image: confluentinc/cp-kafka-connect, command: bash /up.sh, volumes: [./1.sh:/up.sh]", "8083/connectors"),
         ("image: confluentinc/cp-kafka-connect, command: curl connect:8083", None),
         ("image: localstack/localstack, healthcheck: { test: 'curl -f localhost:4566/health' }", "4566/health"),
     ],

@@ -50,7 +50,7 @@ def crash(node: str, *, power: bool = False) -> dict[str, Any]:
 
 
 def worker(store: str) -> dict[str, str]:
-    read = 'kcat -Cuq -b "$BOOTSTRAP" -t in -o beginning'
+    read = 'kcat -CuqE -b "$BOOTSTRAP" -t in -o beginning'
     return {"worker.sh": f"{read} | while read -r id; do until {store}; do sleep 2; done; done\n"}
 
 
@@ -157,7 +157,9 @@ def test_an_s3_server_has_its_bucket_and_keeps_the_objects(project: Project, ser
     project.write(services, worker('curl -fsS -X PUT -d x "http://s3:9000/orders/$id"') | hook)
     (project.folder / "hook.sh").chmod(0o755)
     install(project, *FEED, "--arrives", "curl -fsS http://s3:9000/orders | grep -o '<Key>[^<]*' | cut -c 6-")
-    assert "arrived" in project.run(fault)
+    report = project.run(fault)
+    assert "arrived" in report
+    assert "PASS but" not in report
 
 
 SOURCE = {"database.hostname": "db", "database.password": "hush-1", "topic.prefix": "shop"}
@@ -196,6 +198,7 @@ CONFLUENT = f"""\
       CONNECT_REST_ADVERTISED_HOST_NAME: connect
       CONNECT_REST_PORT: 8084
       CONNECT_GROUP_ID: connect
+      KAFKA_OPTS: -Xshare:auto # One run does not repay the training of a class archive.
       CONNECT_CONFIG_STORAGE_TOPIC: configs
       CONNECT_OFFSET_STORAGE_TOPIC: offsets
       CONNECT_STATUS_STORAGE_TOPIC: status
@@ -236,7 +239,7 @@ CONNECT = {
         crash("db", power=True),
     ),
     "mysql": (
-        MYSQL + DEBEZIUM,
+        MYSQL + DEBEZIUM.replace("environment: [", "environment: [KAFKA_OPTS=-Xshare:auto, "),
         OF_MYSQL,
         'mariadb -h db -u root -phush-1 public -e "insert into t values ($id)"',
         crash("broker-1"),

@@ -94,7 +94,7 @@ impl Stack<'_> {
             }),
         };
         let is_further = |it: &&String| *it != name && *it != "localhost" && is_host_name(it);
-        member.hosts = service.hosts.iter().filter(is_further).cloned().collect();
+        member.hosts.extend(service.hosts.iter().filter(is_further).cloned());
         member.ports.clone_from(&service.ports);
         Ok(member)
     }

@@ -5,4 +5,6 @@
 install() { from_conda "awscli=${1:-2}"; }
 use aws "$@"
 
+# Without a region, it would ask the metadata service of EC2.
+export AWS_EC2_METADATA_DISABLED=true
 exec "$installed/bin/python" -m awscli "$@"

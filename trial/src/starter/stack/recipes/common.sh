@@ -46,6 +46,8 @@ from_conda() {
   tool=$(command -v micromamba || command -v mamba || command -v conda) || fail "install micromamba, mamba or conda"
   rmdir "$installed"
   "$tool" create --quiet --yes --prefix "$installed" --override-channels --channel conda-forge "$@"
+  # The packages' bytecode is stale, and a run would compile it at each start. Some files are for other versions.
+  [ ! -x "$installed/bin/python" ] || "$installed/bin/python" -W ignore -m compileall -qq "$installed/lib" || true
 }
 
 # from_maven FOLDER GROUP:NAME:VERSION...: these jars and their dependencies. With `:alone`, a jar comes without them.

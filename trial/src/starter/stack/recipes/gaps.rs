@@ -68,6 +68,14 @@ pub fn of_localstack(usage: &mut RecipeUse<'_>) {
     if usage.starts_server && !others.is_empty() {
         usage.lacks(&others.join(", "));
     }
+    // The public DNS has these names for 127.0.0.1, and LocalStack itself looks them up.
+    let first = usage.all.iter().find(|it| base_of(it) == base_of(usage.service));
+    if usage.starts_server && first.is_some_and(|it| it.name == usage.service.name) {
+        usage
+            .member
+            .hosts
+            .extend(["localhost.localstack.cloud", "s3.localhost.localstack.cloud"].map(String::from));
+    }
 }
 
 pub fn of_connect(usage: &mut RecipeUse<'_>) {

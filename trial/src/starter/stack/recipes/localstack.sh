@@ -3,14 +3,15 @@
 # image, the objects are in memory.
 . "${RECIPE_FOLDER:-$(dirname "$0")}/common.sh"
 
-# Later versions need an account. Its packages have no build for the newest Python.
+# Later versions need an account. This one needs the Python and the libraries of its time.
 install() {
   from_conda python=3.13 pip
-  "$installed/bin/python" -m pip install --quiet --root-user-action ignore "localstack-core[base-runtime]==${1:-4.14.0}" awscli
+  "$installed/bin/python" -m pip install --quiet --root-user-action ignore "localstack-core[base-runtime]==${1:-4.14.0}" \
+    'awscli==1.46.*' 'cbor2==5.*' 'pyopenssl==25.*' 'localstack-twisted==25.*'
 }
 use localstack "$@"
 
-export GATEWAY_LISTEN=${GATEWAY_LISTEN:-0.0.0.0:${EDGE_PORT:-4566}}
+export AWS_EC2_METADATA_DISABLED=true GATEWAY_LISTEN=${GATEWAY_LISTEN:-0.0.0.0:${EDGE_PORT:-4566}}
 first=${GATEWAY_LISTEN%%,*}
 if [ "$1" = --is-ready ]; then
   exec 3<>"/dev/tcp/127.0.0.1/$2"
@@ -28,7 +29,7 @@ case ${0##*/} in
     ;;
 esac
 
-mkdir -p ~/etc
-ln -sfn /etc/localstack ~/etc/localstack
+mkdir -p ~/etc/localstack
+[ ! -d /etc/localstack/init ] || ln -sfn /etc/localstack/init ~/etc/localstack/init
 export OVERRIDE_IN_DOCKER=0 SERVICES=s3 FILESYSTEM_ROOT=$HOME DNS_ADDRESS=0 DISABLE_EVENTS=1 SKIP_SSL_CERT_DOWNLOAD=1
 exec "$installed/bin/python" -m localstack.runtime.main
