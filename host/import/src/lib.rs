@@ -13,6 +13,7 @@ mod lines;
 mod interpolation;
 mod dotenv;
 mod yaml;
+mod yaml_input;
 pub mod spelling;
 mod shell;
 

@@ -1,4 +1,4 @@
-//! YAML as a tree whose values know their lines.
+//! YAML as a tree whose values know their lines. The parser is a port of libyaml, as is that of Compose, kubectl and Helm.
 //!
 //! Texts stay as they are written: Kafka decides itself what `08` or `yes` means. Anchors and merge keys (`<<`) are
 //! resolved. What aliases stand for counts towards the limits, so a small file cannot become a huge tree.
@@ -8,12 +8,13 @@ use std::{
     rc::Rc,
 };
 
-use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Tag};
+use libyaml_safer::{EventData, Parser, ScalarStyle};
 
 use super::{
     Place, PropertiesError, WrittenSetting,
     files::{DEEPEST, MOST_ALIASED},
     shown,
+    yaml_input::ParserInput,
 };
 
 /// A value.
@@ -23,6 +24,8 @@ pub(super) struct Value {
     pub(super) line: usize,
     /// What it does to the value of an earlier compose file.
     pub(super) merging: Merging,
+    /// Whether go-yaml may take its text for a number, a boolean or a date: it has no quotes, and no tag against that.
+    pub(super) is_plain: bool,
     file: Option<Rc<str>>,
     content: Content,
     /// The number of values in it, with itself. A long text counts as several.
@@ -43,10 +46,10 @@ pub(super) enum Merging {
 }
 
 impl Merging {
-    fn of(tag: Option<&Tag>) -> Merging {
-        match tag.map(|tag| tag.suffix.as_str()) {
-            Some("override") => Merging::Override,
-            Some("reset") => Merging::Reset,
+    fn of(tag: Option<&str>) -> Merging {
+        match tag {
+            Some("!override") => Merging::Override,
+            Some("!reset") => Merging::Reset,
             _ => Merging::Merge,
         }
     }
@@ -215,7 +218,7 @@ impl Value {
     }
 
     fn with_content(&self, content: Content) -> Rc<Value> {
-        Rc::new(Value { content, file: self.file.clone(), ..*self })
+        Rc::new(Value { content, file: self.file.clone(), is_plain: false, ..*self })
     }
 
     pub(super) fn with_text(&self, text: &str) -> Rc<Value> {
@@ -249,7 +252,7 @@ impl Value {
 /// A list or a map whose end has not come yet.
 struct Open {
     line: usize,
-    anchor: usize,
+    anchor: Option<String>,
     merging: Merging,
     content: OpenContent,
 }
@@ -272,17 +275,20 @@ struct OpenMap {
 
 impl OpenMap {
     /// Takes a key or a value, whichever comes next.
-    fn push(&mut self, value: Rc<Value>, is_plain: bool) -> Result<(), PropertiesError> {
+    fn push(&mut self, value: Rc<Value>) -> Result<(), PropertiesError> {
         let Some((line, key, is_merge)) = self.key.take() else {
             let Some(key) = value.text() else {
                 let reason = "expected a name in front of the colon. If this file is a template, render it first \
                               (helm template)";
                 return Err(PropertiesError::new(value.line, reason));
             };
-            self.key = Some((value.line, key.to_owned(), is_plain && key == "<<"));
+            self.key = Some((value.line, key.to_owned(), value.is_plain && key == "<<"));
             return Ok(());
         };
         if is_merge {
+            if !value.one_or_more().iter().all(|it| it.is_map()) {
+                return Err(PropertiesError::new(line, "`<<` takes a map, or a list of maps"));
+            }
             self.merged.push(value);
         } else if !self.keys.insert(key.clone()) && !self.is_lenient {
             return Err(PropertiesError::new(line, format!("`{}` is there twice", shown(&key))));
@@ -318,7 +324,7 @@ impl OpenMap {
 #[derive(Default)]
 struct Builder {
     open: Vec<Open>,
-    anchors: BTreeMap<usize, Rc<Value>>,
+    anchors: BTreeMap<String, Rc<Value>>,
     documents: Vec<Rc<Value>>,
     file: Option<Rc<str>>,
     /// How many values the aliases stand for.
@@ -331,7 +337,7 @@ fn too_deep(line: usize) -> PropertiesError {
 }
 
 impl Builder {
-    fn value(&self, line: usize, merging: Merging, content: Content) -> Rc<Value> {
+    fn value(&self, line: usize, merging: Merging, content: Content) -> Value {
         let of_text = |text: &str| text.len() / 100;
         let (size, depth) = match &content {
             Content::Null => (0, 0),
@@ -343,12 +349,15 @@ impl Builder {
                 (all.0 + of_text(&it.key) + it.value.size, all.1.max(it.value.depth + 1))
             }),
         };
-        Rc::new(Value { line, merging, file: self.file.clone(), content, size: size + 1, depth })
+        Value { line, merging, is_plain: false, file: self.file.clone(), content, size: size + 1, depth }
     }
 
-    fn alias(&mut self, line: usize, anchor: usize) -> Result<(), PropertiesError> {
-        let unknown = || PropertiesError::new(line, "this alias stands inside its own anchor");
-        let value = self.anchors.get(&anchor).cloned().ok_or_else(unknown)?;
+    fn alias(&mut self, line: usize, anchor: &str) -> Result<(), PropertiesError> {
+        let unknown = || {
+            let reason = format!("no value with the anchor `&{}` ends before this alias", shown(anchor));
+            PropertiesError::new(line, reason)
+        };
+        let value = self.anchors.get(anchor).cloned().ok_or_else(unknown)?;
         self.aliased += value.size;
         if self.aliased > MOST_ALIASED {
             return Err(PropertiesError::new(
@@ -359,17 +368,15 @@ impl Builder {
         if self.open.len() + value.depth > DEEPEST {
             return Err(too_deep(line));
         }
-        self.add(value, 0, false)
+        self.add(value, None)
     }
 
-    fn add(&mut self, value: Rc<Value>, anchor: usize, is_plain: bool) -> Result<(), PropertiesError> {
-        if anchor > 0 {
-            self.anchors.insert(anchor, Rc::clone(&value));
-        }
+    fn add(&mut self, value: Rc<Value>, anchor: Option<String>) -> Result<(), PropertiesError> {
+        self.anchors.extend(anchor.map(|anchor| (anchor, Rc::clone(&value))));
         match self.open.last_mut().map(|open| &mut open.content) {
             None => self.documents.push(value),
             Some(OpenContent::List(items)) => items.push(value),
-            Some(OpenContent::Map(map)) => map.push(value, is_plain)?,
+            Some(OpenContent::Map(map)) => map.push(value)?,
         }
         Ok(())
     }
@@ -388,12 +395,12 @@ impl Builder {
             OpenContent::List(items) => Content::List(items),
             OpenContent::Map(map) => Content::Map(map.finish()),
         };
-        self.add(self.value(line, merging, content), anchor, false)
+        self.add(Rc::new(self.value(line, merging, content)), anchor)
     }
 }
 
 /// The error for text that is no YAML. Tabs and no-break spaces look like spaces, so it names the first of them.
-fn not_yaml(error: &ScanError, text: &str) -> PropertiesError {
+fn not_yaml(error: &libyaml_safer::Error, text: &str) -> PropertiesError {
     let line_with = |is: fn(&str) -> bool| text.lines().position(is).map(|nth| nth + 1);
     let tab = line_with(|line| line.trim_start_matches(' ').starts_with('\t') && !line.trim().is_empty());
     let space = line_with(|line| line.contains('\u{a0}'));
@@ -405,7 +412,15 @@ fn not_yaml(error: &ScanError, text: &str) -> PropertiesError {
         }
         (None, None) => String::new(),
     };
-    PropertiesError::new(error.marker().line().max(1), format!("this is not YAML: {}{hint}", error.info()))
+    let is_control = |line: &str| line.contains(|it: char| it.is_control() && !"\t\u{85}".contains(it));
+    let line = error.problem_mark().map(|it| it.line as usize + 1).or_else(|| line_with(is_control));
+    let line = line.unwrap_or(1).min(text.lines().count()).max(1);
+    let context = match (error.context(), error.context_mark().map(|it| it.line as usize + 1)) {
+        (Some(context), Some(start)) if start < line => format!(" {context} that begins in line {start}"),
+        (Some(context), _) => format!(" {context}"),
+        (None, _) => String::new(),
+    };
+    PropertiesError::new(line, format!("this is not YAML: {}{context}{hint}", error.problem()))
 }
 
 /// Reads all documents of a file, but the empty ones. `file` is its name in places.
@@ -426,28 +441,40 @@ fn read(text: &str, file: Option<&str>, is_lenient: bool) -> Result<Vec<Rc<Value
 }
 
 fn build(text: &str, builder: &mut Builder) -> Result<(), PropertiesError> {
-    let mut parser = Parser::new_from_str(text);
-    while let Some(event) = parser.next_event() {
-        let (event, span) = event.map_err(|error| not_yaml(&error, text))?;
-        let line = span.start.line().max(1);
-        let open =
-            |anchor, tag: Option<&Tag>, content| Open { line, anchor, merging: Merging::of(tag), content };
-        match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                let is_plain = style == ScalarStyle::Plain;
+    let input = ParserInput::of(text);
+    let mut parser = Parser::new();
+    parser.set_input(input.text.as_bytes());
+    for event in parser {
+        let event = event.map_err(|error| not_yaml(&error, text))?;
+        let line = event.start_mark.line as usize + 1;
+        let open = |anchor, tag: Option<String>, content| Open {
+            line,
+            anchor,
+            merging: Merging::of(tag.as_deref()),
+            content,
+        };
+        match event.data {
+            EventData::Scalar { anchor, tag, value, style, .. } => {
+                let text = input.restored(value, style, event.end_mark);
+                let text = text.ok_or_else(|| PropertiesError::new(line, "a tag needs a space behind it"))?;
+                let is_plain = match tag.as_deref() {
+                    None => style == ScalarStyle::Plain,
+                    Some(tag) => tag.strip_prefix("tag:yaml.org,2002:").is_some_and(|it| it != "str"),
+                };
                 let is_null = is_plain && ["", "~", "null", "Null", "NULL"].contains(&&*text);
-                let content = if is_null { Content::Null } else { Content::Text(text.into_owned()) };
-                builder.add(builder.value(line, Merging::of(tag.as_deref()), content), anchor, is_plain)?;
+                let content = if is_null { Content::Null } else { Content::Text(text) };
+                let value = Value { is_plain, ..builder.value(line, Merging::of(tag.as_deref()), content) };
+                builder.add(Rc::new(value), anchor)?;
             }
-            Event::Alias(anchor) => builder.alias(line, anchor)?,
-            Event::SequenceStart(anchor, tag) => {
-                builder.begin(open(anchor, tag.as_deref(), OpenContent::List(Vec::new())))?;
+            EventData::Alias { anchor } => builder.alias(line, &anchor)?,
+            EventData::SequenceStart { anchor, tag, .. } => {
+                builder.begin(open(anchor, tag, OpenContent::List(Vec::new())))?;
             }
-            Event::MappingStart(anchor, tag) => {
+            EventData::MappingStart { anchor, tag, .. } => {
                 let map = OpenMap { is_lenient: builder.is_lenient, ..OpenMap::default() };
-                builder.begin(open(anchor, tag.as_deref(), OpenContent::Map(map)))?;
+                builder.begin(open(anchor, tag, OpenContent::Map(map)))?;
             }
-            Event::SequenceEnd | Event::MappingEnd => builder.end()?,
+            EventData::SequenceEnd | EventData::MappingEnd => builder.end()?,
             _ => {}
         }
     }
@@ -488,16 +515,57 @@ mod tests {
     }
 
     #[test]
+    fn layouts_that_go_yaml_accepts_are_read() {
+        for (text, items) in [
+            ("k:\n  a: [\n    x,\n    y\n  ]\n", &["x", "y"][..]),
+            ("k:\n  a: [\n\tx,\ny]\n", &["x", "y"]),
+            ("k:\n  a: \"x\ny\"\n", &["x y"]),
+            ("k:\n  a: ['x'#c\n]", &["x"]),
+            ("k:\n  a: [-b, :80,:81, http://x:80/?y]", &["-b", ":80", ":81", "http://x:80/?y"]),
+            (r#"k: { "a" :["it\'s", "\\'", 'x\', y\'] }"#, &["it's", r"\'", r"x\", r"y\'"]),
+            ("k:\n  a: [hi !you, 'no !a,b', !!str 1,!!str 2]", &["hi !you", "no !a,b", "1", "2"]),
+            ("k:\n  a: |\n    x", &["x"]),
+            ("k:\n  a: |\n    x\n# c", &["x\n"]),
+            ("\u{feff}k:\r\n  a: |\r\n    x\r\n    y", &["x\ny"]),
+        ] {
+            let all = documents(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+            let found = all[0].at(&["k", "a"]).expect("the key exists").one_or_more();
+            assert_eq!(Vec::from_iter(found.into_iter().filter_map(Value::text)), items, "{text}");
+        }
+    }
+
+    #[test]
+    fn no_text_makes_the_parser_panic() {
+        let pieces: Vec<&str> =
+            "a~: ~:~ ~\n~\n  ~- ~[~]~{~}~,~!~!!~!<~>~|~|+~\"~'~\\~\\x~&a~*a~#~%~%TAG ~%c3~?~---~\t~é~\u{85}"
+                .split('~')
+                .collect();
+        let mut rng = trial_model::rng::Rng::named(1, "yaml");
+        let mut below = |end: usize| rng.next_u64() as usize % end;
+        let mut accepted = 0;
+        for _ in 0..30_000 {
+            let text: String = (0..=below(8)).map(|_| pieces[below(pieces.len())]).collect();
+            accepted += usize::from(documents(&text).is_ok());
+        }
+        assert!((3_000..27_000).contains(&accepted), "{accepted}");
+    }
+
+    #[test]
     fn mistakes_have_their_line() {
         let (deep, deeper) = ("- ".repeat(1_000), "[".repeat(100_000));
         for (text, line, reason) in [
             ("a: 1\na: 2", 2, "`a` is there twice"),
-            ("a: 1\n\tb: 2", 1, "(line 2 is indented with a tab)"),
+            ("a: 1\n\tb: 2", 2, "(line 2 is indented with a tab)"),
             ("a:\n  b:\u{a0}1\n  c: 2", 3, "(line 2 has a no-break space, U+00A0)"),
             ("a:\n  replicas: {{ .Values.replicas }}", 2, "render it first"),
-            ("a: 1\nb: &b [*b]", 2, ""),
+            ("a: 1\nb: &b [*b]", 2, "no value with the anchor `&b`"),
+            ("a: 1\nb: [x,\n  y\nc: 2", 4, "that begins in line 2"),
+            ("a: 1\nb: x\0", 2, "control characters"),
+            ("a: 1\nb: \"x\\", 2, "this is not YAML"),
+            ("a: 1\nb: { c: !reset, d: 2 }", 2, "a tag needs a space"),
+            ("a: 1\n<<: x", 2, "takes a map"),
             (&deep, 1, "lie in each other"),
-            (&deeper, 1, "this is not YAML"),
+            (&deeper, 1, "lie in each other"),
         ] {
             let error = documents(text).expect_err("the text has a mistake");
             assert!(error.line == line && error.reason.contains(reason), "{error}");
