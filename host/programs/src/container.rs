@@ -199,7 +199,12 @@ fn root_of(volume: &Volume, stage: &mut Stage, own: &Path) -> io::Result<u64> {
             return stage.files.volume_for(&volume.target, &mirror(own, &volume.target));
         }
         VolumeSource::Named(name) => {
-            return stage.files.volume_for(&volume.target, &mirror(&stage.root, name));
+            let (name, inside) = name.split_once('/').unwrap_or((name, ""));
+            let mirror = mirror(&stage.root, name);
+            return match inside {
+                "" => stage.files.volume_for(&volume.target, &mirror),
+                _ => stage.files.part_of_volume(&mirror, inside.as_ref()),
+            };
         }
         VolumeSource::Tmpfs => {
             return stage.files.bind_source(&Mount(volume.target.clone(), Source::Tmpfs), Path::new(""));

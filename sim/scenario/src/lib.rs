@@ -5,6 +5,7 @@
 //! - `workload`: the actors, one file each. `transactions`: those of a producer.
 //! - `containers`: the images and volumes of programs.
 //! - `variables`: the values of the variables that programs get by name.
+//! - `placeholders`: the words in braces that a run replaces in programs' commands and variables.
 //! - `input`: templates and samples that clients send.
 //! - `services`: the host names of the workload, and the brokers' listeners.
 //! - `readiness`: when programs are ready.
@@ -52,6 +53,7 @@ pub mod supervision;
 pub mod containers;
 pub mod results;
 pub mod variables;
+pub mod placeholders;
 mod env_file;
 pub mod services;
 pub mod kafka;

@@ -43,11 +43,7 @@ pub fn value(name: &str) -> Option<String> {
 
 /// The name in each `{env:NAME}` of a text. `{{env:NAME}}` is none.
 pub fn named_in(text: &str) -> impl Iterator<Item = &str> {
-    text.match_indices("{env:").filter_map(|(at, start)| {
-        let (name, after) = text[at + start.len()..].split_once('}')?;
-        let is_escaped = text[..at].ends_with('{') && after.starts_with('}');
-        (!is_escaped && !name.is_empty() && !name.contains('{')).then_some(name)
-    })
+    super::placeholders::named_in(text).filter_map(|it| it.strip_prefix("env:")).filter(|it| !it.is_empty())
 }
 
 impl Program {
@@ -57,10 +53,15 @@ impl Program {
         passed.chain(self.env.clone()).collect()
     }
 
-    /// Each `{env:NAME}` with its value. Those of `pass_env` come first, and so win over `of_file`.
-    pub fn variable_placeholders(&self, of_file: &BTreeMap<String, String>) -> Vec<(String, String)> {
+    /// Each `env:NAME` with its value. Those of `pass_env` win over `of_file`.
+    pub fn variable_placeholders(&self, of_file: &BTreeMap<String, String>) -> BTreeMap<String, String> {
         let passed = self.pass_env.iter().filter_map(|name| Some((name.clone(), value(name)?)));
-        passed.chain(of_file.clone()).map(|(name, value)| (format!("{{env:{name}}}"), value)).collect()
+        of_file
+            .clone()
+            .into_iter()
+            .chain(passed)
+            .map(|(name, value)| (format!("env:{name}"), value))
+            .collect()
     }
 }
 

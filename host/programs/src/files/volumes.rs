@@ -116,6 +116,15 @@ impl FileSystem {
         self.volume(as_bytes(target), mirror, Inode { status, lower, ..Inode::default() })
     }
 
+    /// The inode of a path in the volume with this mirror. As in Docker, it must exist.
+    pub fn part_of_volume(&mut self, mirror: &Path, path: &Path) -> io::Result<u64> {
+        let root =
+            self.volumes.iter().find(|it| it.1 == mirror).map(|it| *it.0).ok_or(ErrorKind::NotFound)?;
+        let inode = self.inode_at(root, path)?;
+        self.inode_mut(inode).references += 1;
+        Ok(inode)
+    }
+
     /// The inode of a path in a volume. A missing one becomes a directory, as in Docker.
     pub fn bind_source(&mut self, volume: &Mount, path: &Path) -> io::Result<u64> {
         let root = self.root_of(volume)?.ok_or(ErrorKind::NotFound)?;

@@ -3,17 +3,18 @@
 use trial_judge::wire::WireFact;
 use trial_model::{event::Event, machine::Effects, printable::printable};
 use trial_programs::{ExecId, SocketId, Sockets, Stage, Trouble};
+use trial_scenario::placeholders;
 
-use super::{connections::Connections, guest::Guest};
+use super::{connections::Connections, guest::Guest, keys::Keys};
 
 impl Guest {
     /// A text with the values of its placeholders.
     pub fn filled(&self, text: &str) -> String {
-        let password = self.connections.keys.as_ref().map(|it| ("{password}".to_owned(), it.password()));
-        self.placeholders
-            .iter()
-            .chain(&password)
-            .fold(text.into(), |text: String, (name, value)| text.replace(name, value))
+        let password = self.connections.keys.as_ref().map(Keys::password);
+        placeholders::filled(text, |name| match name {
+            "password" => password.as_deref(),
+            _ => self.placeholders.get(name).map(String::as_str),
+        })
     }
 
     /// Starts a command on the program's machine. It runs from the guest's next step on. Fails with a sentence.

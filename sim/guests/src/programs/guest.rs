@@ -1,6 +1,10 @@
 //! One program under its supervisor: when it starts and ends, and the events that it reports.
 
-use std::{collections::BTreeSet, path::Path, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+    time::Duration,
+};
 
 use trial_judge::wire::WireFact;
 use trial_model::{
@@ -18,6 +22,7 @@ use trial_scenario::{
     Scenario,
     family::branch_time,
     file::{Program, Verify},
+    placeholders,
     supervision::StopSignal,
     values::{Size, Span},
 };
@@ -54,7 +59,12 @@ pub struct Guest {
     seed: u64,
     lives: u64,
     pub connections: Connections,
-    pub placeholders: Vec<(String, String)>,
+    /// The values of its placeholders, but for the password, which may change.
+    pub placeholders: BTreeMap<String, String>,
+    /// Its command, as the scenario has it.
+    written_run: Vec<String>,
+    /// The same for `env`.
+    written_env: BTreeMap<String, String>,
     pub restarts: Restarts,
     stop_signal: StopSignal,
     /// How long it may take to end after that signal.
@@ -114,20 +124,15 @@ impl Guest {
         // `check_variables` has reported a file that cannot be read.
         let of_file =
             program.env_file.iter().flat_map(|it| scenario.read_env_file(it)).next().unwrap_or_default();
-        let secrets = program.variable_placeholders(&of_file);
-        let filled = |text: &String| {
-            let text = secrets.iter().fold(text.clone(), |text, (name, value)| text.replace(name, value));
-            let text = text.replace("{bootstrap}", &addresses.bootstrap()).replace("{name}", &name);
-            let text = text.replace("{nth}", &(nth + 1).to_string());
-            let user = program.user.as_ref().unwrap_or(&program.name);
-            if scenario.topology.security.is_some() {
-                text.replace("{security}", keys::FOLDER).replace("{user}", user)
-            } else {
-                text
-            }
-        };
-        let placeholders = ["{bootstrap}", "{name}", "{nth}", "{security}", "{user}"]
-            .map(|it| (it.to_owned(), filled(&it.into())));
+        let mut values = program.variable_placeholders(&of_file);
+        let common =
+            [("bootstrap", addresses.bootstrap()), ("name", name.clone()), ("nth", (nth + 1).to_string())];
+        values.extend(common.map(|(name, value)| (name.into(), value)));
+        if scenario.topology.security.is_some() {
+            values.insert("security".into(), keys::FOLDER.into());
+            values.insert("user".into(), program.user.as_ref().unwrap_or(&program.name).clone());
+        }
+        let filled = |text: &String| placeholders::filled(text, |name| values.get(name).map(String::as_str));
         let is_in_stack = node != VERIFY && nth < program.count && scenario.waits_for_stack();
         let memory = MEMORY.0.max(program.memory_limit.map_or(0, |it| it.0.saturating_mul(2)));
         let launch = Launch {
@@ -135,7 +140,8 @@ impl Guest {
             run: program.words().map(filled).collect(),
             environment: of_file
                 .into_iter()
-                .chain(program.environment().iter().map(|(key, value)| (key.clone(), filled(value))))
+                .chain(program.environment())
+                .chain(program.env.iter().map(|(key, value)| (key.clone(), filled(value))))
                 .collect(),
             may_lose_power: node != VERIFY && (scenario.has_power_loss() || branch_time(seed).is_some()),
             memory_limit: program.memory.map_or(memory, |it| it.0),
@@ -166,7 +172,9 @@ impl Guest {
             seed,
             lives: 0,
             connections,
-            placeholders: [secrets, placeholders.into()].concat(),
+            placeholders: values,
+            written_run: program.words().cloned().collect(),
+            written_env: program.env.clone(),
             restarts: Restarts::new(program.restart_policy()),
             stop_signal: program.stop_signal.or(of_image).unwrap_or(StopSignal::SIGTERM),
             grace: program.grace_period(),
@@ -419,14 +427,13 @@ impl Guest {
             (self.lives, self.started) = (self.lives + 1, local);
             self.broken = BrokenConnections::default();
             let seed = Rng::named(self.seed, &format!("{}/life/{}", self.launch.name, self.lives)).next_u64();
-            if let Some(password) = self.connections.keys.as_ref().map(Keys::password) {
-                let launch = self.machine.launch_mut();
-                launch.clone_from(&self.launch);
+            if self.connections.keys.is_some() {
+                let mut launch = self.launch.clone();
+                launch.run = self.written_run.iter().map(|it| self.filled(it)).collect();
                 launch
-                    .run
-                    .iter_mut()
-                    .chain(launch.environment.values_mut())
-                    .for_each(|it| *it = it.replace("{password}", &password));
+                    .environment
+                    .extend(self.written_env.iter().map(|(key, value)| (key.clone(), self.filled(value))));
+                *self.machine.launch_mut() = launch;
             }
             self.machine.start(around.stage, seed);
             self.write_keys();

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use trial_serve::existing::stack::{ComposeService, ComposeVolume};
 use trial_services::input::map_literals;
 use trial_sim::{
-    scenario::variables,
+    scenario::{placeholders, variables},
     secrets::values::{PublicNames, SCHEMES, SHORTEST, is_secret_name, passwords},
 };
 
@@ -39,8 +39,13 @@ impl Stack<'_> {
         }
         for member in &mut self.members {
             let service = self.services.iter().find(|it| it.name == member.name);
-            for (machine, words) in member.commands() {
-                secrets.mask(words, service, files.entry(machine).or_default());
+            let typed = options.run.iter().rfind(|it| it.0 == member.name).map(|it| it.1.as_str());
+            if let Some(service) = service {
+                escape_variables(member, service, typed.unwrap_or_default());
+            }
+            for (nth, (machine, words)) in member.commands().into_iter().enumerate() {
+                let is_imported = service.is_some() && (typed.is_none() || nth > 0);
+                secrets.mask_words(words, service, is_imported, files.entry(machine).or_default());
             }
             let file = files.entry(member.name.clone()).or_default();
             secrets.mask_urls(member, service, file);
@@ -60,6 +65,18 @@ impl Stack<'_> {
                 true => member.fields.entry("input").or_insert(json!({}))["env_file"] = path.into(),
                 false => member.set("env_file", path),
             }
+        }
+    }
+}
+
+/// Keeps a run from taking imported text for a placeholder. What Trial sets, and what the user has `typed`, may have some.
+fn escape_variables(member: &mut Member, service: &ComposeService, typed: &str) {
+    for (name, value) in &mut member.env {
+        let of_image = || service.dockerfile.as_ref()?.environment.get(name);
+        let Some(imported) = service.environment.get(name).or_else(of_image) else { continue };
+        let is_added = |placeholder: &str| !imported.contains(&format!("{{{placeholder}}}"));
+        if !placeholders::named_in(value).any(is_added) && !typed.contains(&format!("{name}={value}")) {
+            *value = placeholders::escaped(value);
         }
     }
 }
@@ -182,6 +199,17 @@ impl<'a> ProjectSecrets<'a> {
 
     /// Puts `{env:NAME}` in the place of each secret of a command, and adds its value to `file`.
     fn mask(&self, words: &mut [String], service: Option<&ComposeService>, file: &mut VariableFile) {
+        self.mask_words(words, service, false, file);
+    }
+
+    /// The same. An imported command gets no other placeholders than these.
+    fn mask_words(
+        &self,
+        words: &mut [String],
+        service: Option<&ComposeService>,
+        is_imported: bool,
+        file: &mut VariableFile,
+    ) {
         let (original, line) = (words.to_vec(), words.join(" "));
         let mut all = Vec::new();
         for (name, value) in service.iter().flat_map(|it| &it.in_commands) {
@@ -208,11 +236,20 @@ impl<'a> ProjectSecrets<'a> {
             while let Some((at, hidden)) =
                 all.iter().filter_map(|it| Some((it.position_in(rest)?, it))).min_by_key(|(at, _)| *at)
             {
-                masked += &rest[..at];
-                masked += &file.add_foreign(hidden.name, hidden.value);
-                rest = &rest[at + hidden.value.len()..];
+                let (mut start, mut end) = (at, at + hidden.value.len());
+                // Braces around a placeholder would escape it, so they become a part of the value.
+                while rest[..start].ends_with('{') && rest[end..].starts_with('}') {
+                    (start, end) = (start - 1, end + 1);
+                    file.add_foreign(hidden.name, hidden.value);
+                }
+                masked += &rest[..start];
+                // No command has the character 0. It keeps the placeholder from being escaped.
+                masked += &file.add_foreign(hidden.name, &rest[start..end]).replacen('{', "\0", 1);
+                rest = &rest[end..];
             }
-            *word = masked + rest;
+            masked += rest;
+            *word =
+                if is_imported { placeholders::escaped(&masked) } else { masked }.replace("\0env:", "{env:");
         }
     }
 

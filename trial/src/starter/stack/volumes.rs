@@ -25,7 +25,7 @@ impl Stack<'_> {
     /// Whether a container may see what another one writes to this volume.
     fn is_shared(&self, volume: &ComposeVolume) -> bool {
         let source = |it: &ComposeVolume| match it {
-            ComposeVolume::Named(name, _) => Some(name.into()),
+            ComposeVolume::Named(name, _) => name.split('/').next().map(Into::into),
             ComposeVolume::Bind(path, _) => Some(self.folder.absolute(path)),
             _ => None,
         };

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use trial_sim::scenario::containers::VolumeEntry;
+use trial_sim::scenario::{containers::VolumeEntry, placeholders};
 
 use super::Checker;
 use crate::scenario::{file::Program, text::JsonLocation};
@@ -51,15 +51,13 @@ pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
 }
 
 fn preparation(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
-    const PLACEHOLDERS: [&str; 7] =
-        ["{env:", "{bootstrap}", "{name}", "{nth}", "{security}", "{user}", "{password}"];
     if !program.prepare.is_empty() && program.image.is_some() {
         it.report_at(at, "a program with an image has no `prepare`", "make it a `RUN` line of the image");
     }
     for (nth, word) in program.prepare.iter().enumerate() {
         if word.contains('\0') {
             it.report_at(at.nth(nth), "a command cannot have the character 0", "remove it");
-        } else if PLACEHOLDERS.iter().any(|it| word.contains(it)) {
+        } else if placeholders::named_in(word).next().is_some() {
             let label = "its result is cached, and serves all instances";
             it.report_at(at.nth(nth), "`prepare` gets no variables and no placeholders", label);
         }
@@ -88,7 +86,14 @@ fn mistake(entry: &VolumeEntry<'_>, earlier: &[String]) -> Option<(String, &'sta
         let title = format!("`{path}` would show the state of the real machine");
         (Path::new(path) == "/" || is_in(path, &["/proc", "/sys", "/dev"])).then_some((title, "remove it"))?
     } else {
-        let name = source.filter(|it| !is_name(it))?;
+        let is_valid = |source: &str| {
+            let (name, inside) = source.split_once('/').unwrap_or((source, ""));
+            is_name(name)
+                && !inside.starts_with('/')
+                && !inside.contains('\0')
+                && inside.split('/').all(|it| it != "..")
+        };
+        let name = source.filter(|it| !is_valid(it))?;
         (
             format!("`{name}` cannot name a volume"),
             "letters, digits, `.`, `_` and `-`; a path begins with `./`",

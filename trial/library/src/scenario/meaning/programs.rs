@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use trial_sim::scenario::placeholders;
+
 use super::{Checker, Problem};
 use crate::scenario::{
     file::{Program, Verify},
     text::JsonLocation,
 };
 
-const PLACEHOLDERS: [&str; 3] = ["bootstrap", "name", "nth"];
 const MOST_INSTANCES: u32 = Program::MOST_INSTANCES;
 
 pub fn check(it: &mut Checker<'_>, program: &Program, at: JsonLocation<'_>) {
@@ -166,16 +167,14 @@ fn arguments(
         if text.contains('\0') {
             it.report_at(at, "a command cannot have the character 0", "remove it");
         }
-        if text.contains("{security}") && it.scenario.topology.security.is_none() {
+        if placeholders::named_in(text).any(|name| name == "security")
+            && it.scenario.topology.security.is_none()
+        {
             it.report_at(at, "there is no folder `{security}`", "needs `topology.security`");
         }
-        // Braces are common in JSON and in shell commands, so only a near miss is a mistake.
-        let word = text
-            .strip_prefix('{')
-            .and_then(|it| it.strip_suffix('}'))
-            .filter(|it| !PLACEHOLDERS.contains(it));
-        let word = word.filter(|it| it.chars().all(|it| it.is_ascii_alphabetic() || it == '_'));
-        if let Some(help) = word.and_then(|word| it.suggest(word, PLACEHOLDERS)) {
+        if let Some(help) =
+            placeholders::misspelled(text).and_then(|word| it.suggest(word, placeholders::COMMON))
+        {
             let problem = Problem::new(
                 format!("there is no placeholder `{text}`"),
                 at.bytes(),
