@@ -73,6 +73,7 @@ def test_a_built_service_runs_from_its_sources(project: Project) -> None:
     build: { context: worker, target: last, args: [PORT=29092] }
     depends_on: { prepare: { condition: service_completed_successfully } }
     volumes: ["shared:/app/shared"]
+volumes: { shared: }
 """
     dockerfile = """\
 FROM debian AS first
@@ -229,6 +230,7 @@ def test_local_services_share_a_volume_among_their_sources(project: Project, vol
     services = f"""\
   migrate: {{ build: ., command: touch data/db, volumes: ["{volume}"] }}
   seed: {{ build: ., command: cat data/db Dockerfile, volumes: ["{volume}"], depends_on: [migrate] }}
+volumes: {{ data: }}
 """
     project.write(services, {"Dockerfile": "FROM alpine\nWORKDIR /app\nCOPY . .", "data/.keep": ""}).new("--stack")
     project.trial("run", "shop", "--set", "require=[]", "--set", "nemesis=null")

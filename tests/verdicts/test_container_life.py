@@ -228,9 +228,9 @@ def test_a_plain_dependency_waits_only_for_the_start(project: Project) -> None:
   api:
     image: debian
     command: sleep 999
-    volumes: ["s:/s"]
+    volumes: ["ss:/s"]
     healthcheck: { test: [CMD, test, -e, /s/worker] }
-  worker: { image: debian, command: [sh, -c, 'touch /s/worker; exec sleep 999'], volumes: ["s:/s"], depends_on: [api] }
+  worker: { image: debian, command: [sh, -c, 'touch /s/worker; exec sleep 999'], volumes: ["ss:/s"], depends_on: [api] }
 """
     project.write(services).new("--stack")
     assert "api at 30." in project.trial("run", "shop", *CALM)

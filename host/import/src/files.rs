@@ -32,6 +32,8 @@ pub(super) const MOST_NODES: u32 = 1_000;
 pub(super) const MOST_PARTITIONS: u32 = 100_000;
 /// Below a folder.
 pub(super) const MOST_FILES: usize = 100_000;
+/// In the `pre_start` of a service.
+pub(super) const MOST_HOOKS: usize = 100;
 pub(super) const MOST_QUOTAS: usize = 10_000;
 pub(super) const MOST_NOTES: usize = 100;
 

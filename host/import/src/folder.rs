@@ -152,8 +152,8 @@ impl FolderReader<'_> {
             let real = path.canonicalize().unwrap_or_default();
             included.extend(run.read.iter().filter(|it| **it != real).cloned());
             read.extend(run.read);
-            let (label, folder) = (Some(label_in(self.root, &path)), path.parent().map(Path::to_owned));
-            built.push((real, run.notes, SourceFile { text: String::new(), path, folder, label, content }));
+            let label = Some(label_in(self.root, &path));
+            built.push((real, run.notes, SourceFile::with(content, String::new(), &path, label)));
         }
         built.retain(|it| !included.contains(&it.0));
         built.iter().flat_map(|it| &it.1).for_each(|note| cluster.note(note));

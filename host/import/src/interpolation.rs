@@ -1,10 +1,12 @@
-//! Puts the values of variables into a text, as Compose does: `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:+other}`.
+//! Puts the values of variables into a text, as Compose does: `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:+other}`,
+//! `${NAME:?message}`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     Place, PropertiesError,
     files::{Budget, DEEPEST_REFERENCE},
+    listed, shown,
 };
 
 /// Variables by their names.
@@ -21,7 +23,7 @@ pub(super) struct Scope<'a> {
 }
 
 /// The variables whose values are not in the user's files.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct OutsideVariables {
     /// They have no value and no default, and count as empty.
     pub(super) unset: BTreeSet<String>,
@@ -29,14 +31,24 @@ pub(super) struct OutsideVariables {
     pub(super) of_shell: BTreeSet<String>,
     /// All that were used, of the shell or of a file, with their values.
     pub(super) values: Environment,
-    /// The name of each use of a value, in their order.
-    pub(super) uses: Vec<String>,
 }
 
 impl OutsideVariables {
-    /// The variables of the uses from index `first` on, with their values.
-    pub(super) fn used_since(&self, first: usize) -> impl Iterator<Item = (String, String)> {
-        self.uses[first..].iter().filter_map(|name| Some((name.clone(), self.values.get(name)?.clone())))
+    pub(super) fn add(&mut self, other: &OutsideVariables) {
+        self.unset.extend(other.unset.iter().cloned());
+        self.of_shell.extend(other.of_shell.iter().cloned());
+        self.values.extend(other.values.clone());
+    }
+
+    /// Takes the variable for a part of the compose file.
+    pub(super) fn forget(&mut self, name: &str) {
+        self.of_shell.remove(name);
+        self.values.remove(name);
+    }
+
+    /// The end of an error about a text that lacks the values of variables.
+    pub(super) fn hint(&self) -> String {
+        if self.unset.is_empty() { String::new() } else { format!(" (not set: {})", listed(&self.unset)) }
     }
 }
 
@@ -47,7 +59,6 @@ impl Scope<'_> {
         }
         let value = self.shell.get(name).or_else(|| self.of_files.get(name))?;
         outside.values.entry(name.to_owned()).or_insert_with(|| value.clone());
-        outside.uses.push(name.to_owned());
         Some(value)
     }
 
@@ -78,9 +89,10 @@ impl Scope<'_> {
             out.push_str(before);
             let (name, operator, after) = match after.strip_prefix('{') {
                 Some(open) => {
-                    let unclosed = || place.error("`${` lacks its `}`: write `$$` for a dollar sign");
-                    let (inner, after) = enclosed(open, '{', '}').ok_or_else(unclosed)?;
-                    let (name, operator) = split_name(inner);
+                    let wrong = || {
+                        place.error("expected `${NAME}` or `${NAME:-default}`: write `$$` for a dollar sign")
+                    };
+                    let (name, operator, after) = braced(open).ok_or_else(wrong)?;
                     (name, operator, after)
                 }
                 None if after.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_') => {
@@ -96,6 +108,14 @@ impl Scope<'_> {
             rest = after;
             let value =
                 self.get(name, outside).filter(|value| !value.is_empty() || !operator.starts_with(':'));
+            if let (None, Some(message)) = (value, after_operator(operator, '?')) {
+                let message = shown(&self.fill(message, place, outside, depth + 1)?);
+                let message = if message.is_empty() { message } else { format!(" ({message})") };
+                return Err(place.error(format!(
+                    "{} needs a value{message}: set it in your shell or in .env",
+                    shown(name)
+                )));
+            }
             match (value, after_operator(operator, '-'), after_operator(operator, '+')) {
                 (Some(_), _, Some(other)) | (None, Some(other), _) => {
                     out.push_str(&self.fill(other, place, outside, depth + 1)?);
@@ -111,6 +131,29 @@ impl Scope<'_> {
         out.push_str(rest);
         Ok(out)
     }
+}
+
+/// The name and the operator of the reference that is open in front of `text`, and the text behind it.
+///
+/// It ends in its line. Compose counts no brace that follows `{`, and takes the last one if they do not pair up then.
+fn braced(text: &str) -> Option<(&str, &str, &str)> {
+    let (name, rest) = split_name(text);
+    let is_operator = ['-', '+', '?'].into_iter().any(|sign| after_operator(rest, sign).is_some());
+    if !name.starts_with(|it: char| !it.is_ascii_digit()) || !is_operator && !rest.starts_with('}') {
+        return None;
+    }
+    let (mut open, mut end, mut is_skipped) = (1, None, false);
+    for (at, c) in rest.char_indices().take_while(|it| it.1 != '\n') {
+        end = (c == '}').then_some(at).or(end);
+        if !is_skipped {
+            open += i32::from(c == '{') - i32::from(c == '}');
+        }
+        is_skipped = c == '{' && !is_skipped;
+        if open == 0 {
+            break;
+        }
+    }
+    end.map(|end| (name, &rest[..end], &rest[end + 1..]))
 }
 
 /// The name of a variable at the beginning of a text, and the rest.

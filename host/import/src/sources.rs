@@ -25,28 +25,16 @@ use super::{
     yaml::Value,
 };
 
-/// The names under which Compose looks for a project, in its order.
-const COMPOSE_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
-
-fn compose_file_in(folder: &Path) -> Option<PathBuf> {
-    COMPOSE_FILES.iter().map(|name| folder.join(name)).find(|file| file.is_file())
+/// The variables of this process.
+fn shell_variables() -> Environment {
+    std::env::vars_os()
+        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
+        .collect()
 }
 
-/// Whether the path is a folder with a compose file.
+/// Whether the path is a folder with a compose project.
 pub fn is_compose_project(path: &Path) -> bool {
-    compose_file_in(path).is_some()
-}
-
-/// The file that Compose reads after this one without being told: `compose.override.yml`.
-fn override_of(file: &Path) -> Option<PathBuf> {
-    file.file_name()?.to_str().filter(|name| COMPOSE_FILES.contains(name))?;
-    let names = [
-        "compose.override.yml",
-        "compose.override.yaml",
-        "docker-compose.override.yml",
-        "docker-compose.override.yaml",
-    ];
-    names.iter().map(|name| file.with_file_name(name)).find(|file| file.is_file())
+    !compose::files_in(path, &shell_variables()).is_empty()
 }
 
 /// What the files do not tell.
@@ -67,6 +55,8 @@ pub(super) struct SourceFile {
     /// Empty for a text without a file.
     pub(super) path: PathBuf,
     pub(super) folder: Option<PathBuf>,
+    /// The folder that the user named in place of this compose file.
+    named_folder: Option<PathBuf>,
     /// Its name in places. A single file has none.
     pub(super) label: Option<String>,
     pub(super) content: FileContent,
@@ -105,13 +95,12 @@ impl SourceFile {
         if matches!(content, FileContent::HelmValues(_)) && !may_be_values {
             helm::ParentChart::beside(path, label.as_deref())?;
         }
-        Ok(SourceFile {
-            text,
-            path: path.to_owned(),
-            folder: path.parent().map(Path::to_owned),
-            label,
-            content,
-        })
+        Ok(SourceFile::with(content, text, path, label))
+    }
+
+    pub(super) fn with(content: FileContent, text: String, path: &Path, label: Option<String>) -> SourceFile {
+        let folder = path.parent().map(Path::to_owned);
+        SourceFile { text, path: path.to_owned(), folder, named_folder: None, label, content }
     }
 }
 
@@ -124,19 +113,15 @@ fn source_files(
 ) -> Result<Vec<SourceFile>, PropertiesError> {
     let (mut named, mut folders) = (Vec::<SourceFile>::new(), Vec::new());
     for given in paths {
-        let may_have_broker = |file: &PathBuf| {
-            let text = [Some(file.clone()), override_of(file)]
-                .iter()
-                .flatten()
-                .flat_map(|it| text_of(it))
-                .collect::<String>()
-                .to_lowercase();
+        let of_compose = compose::files_in(given, &shell_variables());
+        let may_have_broker = |_: &&PathBuf| {
+            let text = of_compose.iter().flat_map(|it| text_of(it)).collect::<String>().to_lowercase();
             options.is_for_programs
                 || ["kafka", "redpanda", "include", "extends", "cp-server", "confluent-local"]
                     .iter()
                     .any(|it| text.contains(it))
         };
-        let path = compose_file_in(given).filter(may_have_broker).unwrap_or_else(|| given.clone());
+        let path = of_compose.first().filter(may_have_broker).unwrap_or(given).clone();
         if path != *given && !options.profiles.is_empty() {
             folders.push(given.clone());
         } else if path != *given && !options.is_for_programs {
@@ -157,11 +142,20 @@ fn source_files(
         budget.spend(text.len(), &Place::default())?;
         let may_be_values = options.chart_version.is_some()
             || named.last().is_some_and(|it| matches!(it.content, FileContent::HelmValues(_)));
-        let file = SourceFile::of(with_line_feeds(&text), &path, label, may_be_values)?;
+        let text = with_line_feeds(&text);
+        let file = SourceFile::of(text.clone(), &path, label.clone(), may_be_values).or_else(|error| {
+            // A further compose file may have only what services use, such as `networks`.
+            let is_further = named.iter().any(|it| matches!(it.content, FileContent::Compose(_)));
+            let documents = super::yaml::documents(&text, label.as_deref()).unwrap_or_default();
+            let has_resources =
+                documents.iter().any(|it| compose::RESOURCES.iter().any(|key| it.get(key).is_some()));
+            let content = FileContent::Compose(documents);
+            (is_further && has_resources).then(|| SourceFile::with(content, text, &path, label)).ok_or(error)
+        })?;
         if matches!(&file.content, FileContent::HelmValues(it) if helm::chart_values(it).is_none()) {
             cluster.note_all("taken for values of Kafka's chart", &file.label);
         }
-        named.push(file);
+        named.push(SourceFile { named_folder: (path != *given).then(|| given.clone()), ..file });
     }
     let mut all = Vec::new();
     for folder in &folders {
@@ -210,16 +204,15 @@ impl ExistingCluster {
         options: &ImportOptions,
         query: Option<&mut ServiceQuery>,
     ) -> Result<ExistingCluster, String> {
-        let texts = std::env::vars_os()
-            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
         let budget = Budget::default();
         let mut found = ExistingCluster::default();
         let sources = source_files(files, options, &budget, &mut found).map_err(|error| error.to_string())?;
-        let mut cluster = describe(&sources, options, &texts.collect(), &budget, query).map_err(|error| {
-            // A skipped file may be the one that was meant.
-            let skipped = found.notes.iter().filter(|it| it.contains("templates"));
-            skipped.fold(error.to_string(), |all, note| format!("{all}\nnote: {note}"))
-        })?;
+        let mut cluster =
+            describe(&sources, options, &shell_variables(), &budget, query).map_err(|error| {
+                // A skipped file may be the one that was meant.
+                let skipped = found.notes.iter().filter(|it| it.contains("templates"));
+                skipped.fold(error.to_string(), |all, note| format!("{all}\nnote: {note}"))
+            })?;
         cluster.notes.splice(..0, found.notes);
         Ok(cluster)
     }
@@ -246,7 +239,7 @@ impl ExistingCluster {
         let (text, folder) = (with_line_feeds(text), folder.map(Path::to_owned));
         let content = kind::content_of(&text, "", None)?;
         describe(
-            &[SourceFile { text, path: PathBuf::new(), folder, label: None, content }],
+            &[SourceFile { text, path: PathBuf::new(), folder, named_folder: None, label: None, content }],
             &ImportOptions::default(),
             &Environment::new(),
             &Budget::default(),
@@ -307,7 +300,8 @@ fn describe(
     let mut given = Vec::new();
     for source in &groups.variables {
         let mut outside = OutsideVariables::default();
-        let variables = dotenv::variables(&source.text, source.label.as_deref(), &scope, &mut outside)?;
+        let variables =
+            dotenv::variables(&source.text, source.label.as_deref(), &scope, &given, &mut outside)?;
         if !outside.unset.is_empty() {
             cluster.note(format!("variables without a value, taken as empty: {}", listed(&outside.unset)));
         }
@@ -318,15 +312,15 @@ fn describe(
     }
     let mut described_by = Vec::new();
     if let [(first, _), others @ ..] = &groups.compose[..] {
-        let mut documents: Vec<Rc<Value>> = groups.compose.iter().flat_map(|it| it.1.clone()).collect();
-        if let Some(file) = override_of(&first.path).filter(|_| others.is_empty()) {
-            let name = file.file_name().unwrap_or_default().to_string_lossy();
-            let text = text_of(&file).map_err(|error| PropertiesError::new(0, format!("{name}: {error}")))?;
-            documents.extend(super::yaml::documents(&with_line_feeds(&text), Some(&name))?);
-            cluster.note(format!("{name} is read, too, as Compose does"));
-        }
-        let variables = (!groups.variables.is_empty()).then_some(given);
-        let files = ComposeFiles { documents, folder: first.folder.as_deref(), variables, shell, budget };
+        let files = ComposeFiles {
+            documents: groups.compose.iter().flat_map(|it| it.1.clone()).collect(),
+            folder: first.folder.as_deref(),
+            only_file: others.is_empty().then_some(&first.path),
+            named_folder: first.named_folder.as_deref().filter(|_| others.is_empty()),
+            variables: (!groups.variables.is_empty()).then_some(given),
+            shell,
+            budget,
+        };
         commands.splice(..0, compose::describe(&files, &mut cluster, query)?);
         described_by.extend((!cluster.nodes.is_empty()).then_some("a compose file"));
     }

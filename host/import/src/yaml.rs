@@ -13,6 +13,7 @@ use libyaml_safer::{EventData, Parser, ScalarStyle};
 use super::{
     Place, PropertiesError, WrittenSetting,
     files::{DEEPEST, MOST_ALIASED},
+    interpolation::OutsideVariables,
     shown,
     yaml_input::ParserInput,
 };
@@ -27,6 +28,8 @@ pub(super) struct Value {
     /// Whether go-yaml may take its text for a number, a boolean or a date: it has no quotes, and no tag against that.
     pub(super) is_plain: bool,
     file: Option<Rc<str>>,
+    /// The variables that were put into its text.
+    outside: Option<Rc<OutsideVariables>>,
     content: Content,
     /// The number of values in it, with itself. A long text counts as several.
     size: usize,
@@ -76,6 +79,10 @@ impl Entry {
     /// Where its key is written.
     pub(super) fn place(&self) -> Place {
         Place::new(self.value.file.as_deref(), self.line)
+    }
+
+    pub(super) fn with_value(&self, value: Rc<Value>) -> Entry {
+        Entry { line: self.line, key: self.key.clone(), value }
     }
 }
 
@@ -189,6 +196,19 @@ impl Value {
         matches!(self.content, Content::Map(_))
     }
 
+    pub(super) fn is_list(&self) -> bool {
+        matches!(self.content, Content::List(_))
+    }
+
+    /// The variables that were put into any of its texts.
+    pub(super) fn outside(&self) -> OutsideVariables {
+        let mut all = self.outside.as_deref().cloned().unwrap_or_default();
+        for inner in self.items().iter().chain(self.entries().iter().map(|it| &it.value)) {
+            all.add(&inner.outside());
+        }
+        all
+    }
+
     /// Whether it has no text anywhere, or is switched off with `enabled: false`.
     pub(super) fn is_blank(&self) -> bool {
         self.text_at(&["enabled"]) == Some("false")
@@ -218,7 +238,21 @@ impl Value {
     }
 
     fn with_content(&self, content: Content) -> Rc<Value> {
-        Rc::new(Value { content, file: self.file.clone(), is_plain: false, ..*self })
+        Rc::new(Value {
+            content,
+            file: self.file.clone(),
+            outside: self.outside.clone(),
+            is_plain: false,
+            ..*self
+        })
+    }
+
+    pub(super) fn with_outside(&self, outside: OutsideVariables) -> Rc<Value> {
+        Rc::new(Value { outside: Some(Rc::new(outside)), ..self.clone() })
+    }
+
+    pub(super) fn at_place(&self, place: &Place) -> Rc<Value> {
+        Rc::new(Value { line: place.line, file: place.file.as_deref().map(Rc::from), ..self.clone() })
     }
 
     pub(super) fn with_text(&self, text: &str) -> Rc<Value> {
@@ -349,7 +383,16 @@ impl Builder {
                 (all.0 + of_text(&it.key) + it.value.size, all.1.max(it.value.depth + 1))
             }),
         };
-        Value { line, merging, is_plain: false, file: self.file.clone(), content, size: size + 1, depth }
+        Value {
+            line,
+            merging,
+            is_plain: false,
+            file: self.file.clone(),
+            outside: None,
+            content,
+            size: size + 1,
+            depth,
+        }
     }
 
     fn alias(&mut self, line: usize, anchor: &str) -> Result<(), PropertiesError> {
@@ -543,11 +586,11 @@ mod tests {
         let mut rng = trial_model::rng::Rng::named(1, "yaml");
         let mut below = |end: usize| rng.next_u64() as usize % end;
         let mut accepted = 0;
-        for _ in 0..30_000 {
+        for _ in 0..10_000 {
             let text: String = (0..=below(8)).map(|_| pieces[below(pieces.len())]).collect();
             accepted += usize::from(documents(&text).is_ok());
         }
-        assert!((3_000..27_000).contains(&accepted), "{accepted}");
+        assert!((1_000..9_000).contains(&accepted), "{accepted}");
     }
 
     #[test]

@@ -4,6 +4,7 @@ use trial_model::{protocol::produce::Acks, units::NodeId};
 use trial_scenario::{
     Scenario,
     file::Program,
+    placeholders,
     services::BrokerListener,
     words::{grouped, records},
 };
@@ -17,8 +18,6 @@ use super::{
     setup::ClientKind,
     wire::{ProcessLife, Traffic},
 };
-
-const ADDRESSES: [&str; 2] = ["{bootstrap}", ":9092"];
 
 /// All instances of one program.
 struct Application<'a> {
@@ -149,7 +148,8 @@ impl Application<'_> {
     fn has_address(&self) -> bool {
         let mut words = self.program.words().chain(self.program.env.values());
         words.any(|word| {
-            ADDRESSES.iter().any(|it| word.contains(it))
+            word.contains(":9092")
+                || placeholders::named_in(word).any(|name| name == "bootstrap")
                 || self.listeners.iter().any(|it| word.contains(&format!("{}:{}", it.host, it.port)))
         })
     }

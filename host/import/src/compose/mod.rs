@@ -1,8 +1,24 @@
 //! Which cluster a compose project starts: its brokers, controllers and ZooKeeper, and what its commands create.
 
+// From files to one tree.
 mod project;
+mod loader;
+mod merging;
+mod forms;
+mod keys;
+mod shapes;
+mod scalars;
+// From the tree to services.
 pub(crate) mod service;
 mod runtime;
+mod words;
+mod environment;
+mod mounts;
+mod hooks;
+mod consistency;
+#[cfg(test)]
+mod recorded;
+// From services to a cluster and programs.
 mod dockerfile;
 mod images;
 mod edits;
@@ -14,8 +30,9 @@ use std::{collections::BTreeSet, path::Path};
 use container::Container;
 pub(super) use images::Image;
 use images::ImageFamily;
-pub(super) use project::ComposeFiles;
+pub(super) use project::{ComposeFiles, files_in};
 use service::Service;
+pub(super) use shapes::RESOURCES;
 use stack::{ComposeService, ComposeVolume, ServiceRole};
 
 use super::{
@@ -55,14 +72,22 @@ pub(super) fn describe(
     dockerfile::read_all(&mut services, &project.name, files.budget)?;
     let started = project.started.iter().filter(|service| service.replicas != Some(0));
     let containers = started.map(|it| Container::of(it, files.budget)).collect::<Result<Vec<_>, _>>()?;
-    let zookeepers: Vec<&Container<'_>> = containers.iter().filter(|it| it.is_zookeeper()).collect();
+    // A hook has the image and the variables of its service, but is no server.
+    let is_server = |it: &Container<'_>| it.service.runtime.hook_of.is_none();
+    let zookeepers: Vec<&Container<'_>> =
+        containers.iter().filter(|it| is_server(it) && it.is_zookeeper()).collect();
     let mut nodes: Vec<(&Container<'_>, ExistingNode)> = Vec::new();
     let mut count = 0;
     let sure: Vec<&Container<'_>> = containers.iter().filter(|it| it.is_surely_node()).collect();
     let is_for_programs = query.as_ref().is_some_and(|it| it.is_for_programs);
+    project
+        .notes
+        .iter()
+        .chain(project.separated.iter().filter(|_| is_for_programs))
+        .for_each(|it| cluster.note(it));
     for container in &containers {
-        let is_node = container.is_node() && !container.is_client_of(&sure);
-        if is_for_programs && sure.is_empty() && container.is_lookalike() {
+        let is_node = is_server(container) && container.is_node() && !container.is_client_of(&sure);
+        if is_for_programs && sure.is_empty() && is_server(container) && container.is_lookalike() {
             let image = shown(&container.service.image);
             cluster.note(format!("Apache Kafka stands in for {image}, without its settings and HTTP APIs"));
             nodes.push((container, container.stand_in()));
@@ -81,6 +106,11 @@ pub(super) fn describe(
         }
         add_listed_topics(container, cluster);
         note_unread(container, is_node, cluster);
+        // The notes of a program come with it.
+        if is_node || container.is_zookeeper() || uses_tools(container) {
+            let service = container.service;
+            service.runtime.notes.iter().for_each(|it| cluster.note(format!("{}: {it}", service.name)));
+        }
     }
     let mut dormant = Vec::new();
     for service in &project.dormant {
@@ -101,7 +131,7 @@ pub(super) fn describe(
             let node = nodes.iter().map(|it| &it.1).find(|it| it.name == container.service.name);
             let before = nodes.iter().map(|it| &it.1).take_while(|it| it.name != container.service.name);
             let next = 1 + before.filter(|it| it.is_broker).map(|it| it.count).sum::<u32>();
-            query.found.push(stack::service_of(container, node.zip(Some(next)), &project.name));
+            query.found.push(stack::service_of(container, node.zip(Some(next))));
         }
         let stopped = project.started.iter().filter(|it| it.replicas == Some(0)).map(|it| (it, Vec::new()));
         for (it, profiles) in stopped.chain(project.dormant.iter().map(|it| (it, it.profiles.clone()))) {
@@ -180,6 +210,14 @@ pub(crate) fn log_dirs<'a>(service: &Service, node: &'a ExistingNode) -> Option<
 /// Notes a volume that is meant for the logs, and does not hold them.
 fn note_logs_outside(service: &Service, node: &ExistingNode, cluster: &mut ExistingCluster) {
     let volumes = &service.runtime.volumes;
+    for dir in log_dirs(service, node).into_iter().flat_map(|it| it.split(',')).map(str::trim) {
+        if let Some((_, ComposeVolume::Tmpfs)) = volumes.iter().rfind(|it| Path::new(dir).starts_with(it.0)) {
+            let (name, dir) = (&service.name, shown(dir));
+            cluster.note(format!(
+                "{name}: each stop empties {dir}, which is a tmpfs. Here that takes the fault `lose_disk`"
+            ));
+        }
+    }
     let for_data = volumes.iter().find(|(path, volume)| {
         matches!(volume, ComposeVolume::Named(_, false) | ComposeVolume::Bind(_, false))
             && ["data", "-logs", "/lib/kafka", "/bitnami", "/bitnami/kafka"]

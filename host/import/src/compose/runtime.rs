@@ -1,340 +1,265 @@
-//! Reads the fields of a service that say how its container runs: build, order, health, restarts, limits, names, ports and volumes.
+//! Reads a service of the merged project: its image, commands, order, health, restarts, limits, names and ports.
 
-use std::{rc::Rc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 use super::{
-    project::Loader,
+    forms::is_remote,
+    keys::{self, Shape, Treatment},
+    loader::Loader,
+    scalars::{duration, flag_at, parsed, printed, size, text_at},
     service::Service,
-    stack::{ComposeVolume, DependsOn, HealthCheck},
+    stack::{ComposeService, DependsOn, HealthCheck},
+    words::command_words,
 };
-use crate::{PropertiesError, interpolation::OutsideVariables, shown, yaml::Value};
+use crate::{
+    Place, PropertiesError,
+    files::MOST_NODES,
+    shown,
+    yaml::{Entry, Value},
+};
 
-/// Fields that change what a program sees, and that a scenario lacks.
-const UNREAD: [&str; 6] = ["devices", "extra_hosts", "post_start", "pre_stop", "sysctls", "volumes_from"];
-const UNREAD_SIZE: &str = "the size of a tmpfs is not limited";
 /// So many ports of a range are taken.
 const MOST_PORTS: usize = 100;
 
 const A_TIME: &str = "a time such as `1m30s`";
 const A_SIZE: &str = "a size such as `512m`";
 
-/// The fields of `deploy` that override those of the service.
-#[derive(Default)]
-pub(crate) struct Deploy {
-    condition: Option<String>,
-    max_attempts: Option<u32>,
-    pub(super) memory_limit: Option<u64>,
+/// Reads services whose shapes are checked.
+pub(super) struct ServiceReader<'a> {
+    pub(super) loader: &'a Loader<'a>,
+    /// The whole tree.
+    pub(super) project: &'a Value,
+    pub(super) project_name: &'a str,
 }
 
-impl Deploy {
-    /// The policy in the form of `restart`.
-    pub(super) fn restart(&self) -> Option<String> {
-        match (self.condition.as_deref()?, self.max_attempts) {
-            ("on-failure", Some(most)) => Some(format!("on-failure:{most}")),
-            (policy, _) => Some(policy.into()),
+impl ServiceReader<'_> {
+    /// All of a service but its variables.
+    pub(super) fn service(&self, entry: &Entry) -> Result<Service, PropertiesError> {
+        let value = &*entry.value;
+        let text = |key: &str| text_at(value, &[key]);
+        let mut service = Service {
+            name: entry.key.clone(),
+            place: entry.place(),
+            image: text("image").unwrap_or_default(),
+            is_built: value.get("build").is_some(),
+            entrypoint: command(value, "entrypoint")?,
+            command: command(value, "command")?,
+            replicas: replicas(value)?,
+            profiles: value.items_at(&["profiles"]).iter().filter_map(|it| printed(it)).collect(),
+            runtime: ComposeService {
+                workdir: text("working_dir"),
+                user: text("user"),
+                restart: restart(value)?,
+                has_init: flag_at(value, &["init"])?.unwrap_or_default(),
+                stop_signal: text("stop_signal"),
+                stop_grace_period: parsed(value, &["stop_grace_period"], A_TIME, duration)?,
+                memory_limit: memory_limit(value)?,
+                hostname: text("hostname"),
+                depends_on: dependencies(value),
+                health: value.get("healthcheck").map(health).transpose()?.unwrap_or_default(),
+                ..ComposeService::default()
+            },
+            ..Service::default()
+        };
+        // Docker takes `[""]` for no entry point.
+        if let Some((words, _)) = service.entrypoint.as_mut().filter(|it| it.0 == [""]) {
+            words.clear();
+        }
+        let commands = ["entrypoint", "command"].into_iter().filter_map(|key| value.get(key));
+        let lines = commands.flat_map(Value::one_or_more).filter_map(Value::text).flat_map(str::lines);
+        service.mentions_topics = lines
+            .filter(|line| !line.trim_start().starts_with('#'))
+            .any(|line| line.contains("--create") && line.contains("--topic"));
+        service.runtime.images = match service.image.as_str() {
+            "" if service.is_built => {
+                ["-", "_"].map(|it| format!("{}{it}{}", self.project_name, entry.key)).into()
+            }
+            "" => Vec::new(),
+            image => vec![image.into()],
+        };
+        self.add_build(value, &mut service)?;
+        add_names(value, &mut service.runtime);
+        add_ports(value, &mut service.runtime)?;
+        self.add_mounts(value, &mut service)?;
+        add_outside(value, &mut service);
+        service.runtime.note_unread(Shape::Keys(keys::SERVICE).unread(value, ""));
+        Ok(service)
+    }
+
+    fn add_build(&self, value: &Value, service: &mut Service) -> Result<(), PropertiesError> {
+        let Some(build) = value.get("build") else { return Ok(()) };
+        let context = text_at(build, &["context"]).unwrap_or(".".into());
+        if is_remote(&context) {
+            service.runtime.note("`build.context` is not on this machine, and is not read");
+        }
+        service.runtime.context = Some(self.loader.path(&context));
+        service.build.file = text_at(build, &["dockerfile"]);
+        service.build.inline = text_at(build, &["dockerfile_inline"]);
+        service.build.target = text_at(build, &["target"]);
+        for written in self.variables(build.get("args"), &mut service.outside)? {
+            service.build.arguments.extend(written.value.map(|value| (written.name, value)));
+        }
+        Ok(())
+    }
+}
+
+/// Collects the variables of the shell and of `.env` that the service's fields have used.
+fn add_outside(value: &Value, service: &mut Service) {
+    for entry in value.entries() {
+        if keys::row_of(keys::SERVICE, &entry.key).is_some_and(|it| it.treatment == Treatment::Read) {
+            let used = entry.value.outside();
+            if ["entrypoint", "command", "healthcheck"].contains(&entry.key.as_str()) {
+                service.runtime.in_commands.extend(used.values.clone());
+            }
+            service.outside.add(&used);
         }
     }
 }
 
-/// Forgets what earlier files said about a field.
-pub(super) fn clear(service: &mut Service, field: &str) {
-    let it = &mut service.runtime;
-    match field {
-        "build" => (it.context, service.build) = Default::default(),
-        "working_dir" => it.workdir = None,
-        "user" => it.user = None,
-        "restart" => it.restart = None,
-        "deploy" => service.deploy = Deploy::default(),
-        "init" => it.has_init = false,
-        "stop_signal" => it.stop_signal = None,
-        "stop_grace_period" => it.stop_grace_period = None,
-        "mem_limit" => it.memory_limit = None,
-        "hostname" => it.hostname = None,
-        "tmpfs" => it.volumes.retain(|_, volume| !matches!(volume, ComposeVolume::Tmpfs)),
-        "depends_on" => it.depends_on.clear(),
-        "healthcheck" => it.health = HealthCheck::default(),
-        "ports" => it.ports.clear(),
-        "expose" => it.exposed.clear(),
-        "network_mode" => it.has_host_network = false,
-        "volumes" => it.volumes.clear(),
-        _ => {}
+fn command(service: &Value, key: &str) -> Result<Option<(Vec<String>, Place)>, PropertiesError> {
+    let Some(value) = service.get(key).filter(|it| !it.is_null()) else { return Ok(None) };
+    let words = match value.text() {
+        Some(line) => command_words(line).ok_or_else(|| {
+            let reason = "has an open quote, a last backslash or a bracket outside quotes. No shell reads it";
+            value.place().error(format!("`{key}` {reason}"))
+        })?,
+        None => value.items().iter().filter_map(|it| printed(it)).collect(),
+    };
+    Ok(Some((words, value.place())))
+}
+
+fn replicas(service: &Value) -> Result<Option<u32>, PropertiesError> {
+    let expected = format!("0 to {MOST_NODES} replicas");
+    let count =
+        |path: &[&str]| parsed(service, path, &expected, |it| it.parse().ok().filter(|it| *it <= MOST_NODES));
+    Ok(count(&["scale"])?.or(count(&["deploy", "replicas"])?))
+}
+
+fn memory_limit(service: &Value) -> Result<Option<u64>, PropertiesError> {
+    let limit = |path: &[&str]| parsed(service, path, A_SIZE, size).map(|it| it.filter(|bytes| *bytes > 0));
+    Ok(limit(&["deploy", "resources", "limits", "memory"])?.or(limit(&["mem_limit"])?))
+}
+
+/// The policy in the form of `restart`. That of `deploy` wins.
+fn restart(service: &Value) -> Result<Option<String>, PropertiesError> {
+    // Compose takes the words of `restart` and of `restart_policy` in both places.
+    let policy = |text: &str| match text {
+        "" => Some(None),
+        "no" | "none" | "false" => Some(Some("no".to_owned())),
+        "always" | "any" => Some(Some("always".into())),
+        "unless-stopped" | "on-failure" => Some(Some(text.into())),
+        _ => text.strip_prefix("on-failure:")?.parse::<u32>().ok().map(|_| Some(text.into())),
+    };
+    let expected = "`no`, `always`, `unless-stopped`, `on-failure` or `on-failure:3`";
+    let own = parsed(service, &["restart"], expected, policy)?.flatten();
+    let Some(deploy) = service.at(&["deploy", "restart_policy"]) else { return Ok(own) };
+    let condition = parsed(deploy, &["condition"], "`none`, `on-failure` or `any`", policy)?.flatten();
+    let most = parsed(deploy, &["max_attempts"], "a number", |it| it.parse::<u32>().ok())?;
+    Ok(match (condition, most) {
+        (Some(policy), Some(most @ 1..)) if policy == "on-failure" => Some(format!("on-failure:{most}")),
+        (policy, _) => policy.or(own),
+    })
+}
+
+/// A service also waits for those whose names, namespaces or volumes it uses.
+fn dependencies(service: &Value) -> BTreeMap<String, DependsOn> {
+    let lists = ["links", "volumes_from"].into_iter().flat_map(|key| service.items_at(&[key]));
+    let named = lists.filter_map(|it| it.text()).filter(|it| !it.starts_with("container:"));
+    let shared =
+        ["network_mode", "ipc", "pid", "uts"].map(|key| service.text_at(&[key])?.strip_prefix("service:"));
+    let implied = named.filter_map(|it| it.split(':').next()).chain(shared.into_iter().flatten());
+    let written = service.entries_at(&["depends_on"]).iter().map(|entry| {
+        let condition = match entry.value.text_at(&["condition"]) {
+            Some("service_healthy") => DependsOn::Healthy,
+            Some("service_completed_successfully") => DependsOn::Completed,
+            _ => DependsOn::Started,
+        };
+        (entry.key.clone(), condition)
+    });
+    let mut all: BTreeMap<_, _> = implied.map(|name| (name.to_owned(), DependsOn::Started)).collect();
+    all.extend(written);
+    all
+}
+
+fn health(value: &Value) -> Result<HealthCheck, PropertiesError> {
+    let mut health = HealthCheck::default();
+    if let Some(test) = value.get("test") {
+        let words = Vec::from_iter(test.one_or_more().into_iter().filter_map(printed));
+        let in_shell = |words: &[String]| [&["sh".to_owned(), "-c".into()], words].concat();
+        health.test = match &words[..] {
+            [] => None,
+            _ if !test.is_list() => Some(in_shell(&words)),
+            [first, ..] if first == "NONE" => Some(Vec::new()),
+            [first, words @ ..] if first == "CMD" => Some(words.to_vec()),
+            [first, words @ ..] if first == "CMD-SHELL" => Some(in_shell(words)),
+            _ => return Err(test.place().error("this list must begin with `CMD`, `CMD-SHELL` or `NONE`")),
+        };
+    }
+    if flag_at(value, &["disable"])? == Some(true) {
+        health.test = Some(Vec::new());
+    }
+    for (key, field) in health.times() {
+        *field = parsed(value, &[key], A_TIME, duration)?.filter(|it| !it.is_zero());
+    }
+    health.retries = parsed(value, &["retries"], "a number", |it| it.parse().ok())?.filter(|it| *it > 0);
+    Ok(health)
+}
+
+fn add_names(value: &Value, service: &mut ComposeService) {
+    let aliases = value.entries_at(&["networks"]).iter().flat_map(|it| it.value.items_at(&["aliases"]));
+    service.hosts.extend(aliases.filter_map(|it| text_at(it, &[])));
+    service.hosts.extend(["hostname", "container_name"].into_iter().filter_map(|key| text_at(value, &[key])));
+    match value.text_at(&["network_mode"]) {
+        Some("host") => service.has_host_network = true,
+        None | Some("bridge" | "default") => {}
+        Some(mode) => service.note(format!("`network_mode: {}` is not read", shown(mode))),
     }
 }
 
-/// Reads one field.
-struct FieldReader<'a> {
-    loader: &'a Loader<'a>,
-    outside: OutsideVariables,
-}
-
-/// Changes a service as one of its fields says. `project` has the documents that may define configs and secrets.
-pub(super) fn apply(
-    loader: &Loader<'_>,
-    key: &str,
-    value: &Value,
-    project: &[Rc<Value>],
-    service: &mut Service,
-) -> Result<(), PropertiesError> {
-    let mut reader = FieldReader { loader, outside: OutsideVariables::default() };
-    let it = &mut service.runtime;
-    match key {
-        "build" => reader.build(value, service)?,
-        "working_dir" => it.workdir = reader.at(value, &[])?,
-        "user" => it.user = reader.at(value, &[])?,
-        "restart" => {
-            let expected = "`no`, `always`, `unless-stopped`, `on-failure` or `on-failure:3`";
-            it.restart = reader.parsed(value, &[], expected, restart_policy)?;
+fn add_ports(value: &Value, service: &mut ComposeService) -> Result<(), PropertiesError> {
+    let exposed = value.items_at(&["expose"]).iter().filter(|it| it.text() != Some(""));
+    for item in value.items_at(&["ports"]).iter().chain(exposed) {
+        let short = printed(item).unwrap_or_default();
+        let (numbers, protocol) = short.split_once('/').unwrap_or((&short, ""));
+        let mut parts = numbers.rsplit(':').map(str::to_owned);
+        let own = text_at(item, &["target"]).or(parts.next()).unwrap_or_default();
+        let published = text_at(item, &["published"]).or(parts.next()).filter(|it| !it.is_empty());
+        let protocol = item.text_at(&["protocol"]).unwrap_or(protocol).to_lowercase();
+        let wrong = || {
+            let (written, hint) = (shown(if item.is_map() { &own } else { &short }), item.outside().hint());
+            item.place().error(format!("expected ports such as `8080:80`, not `{written}`{hint}"))
+        };
+        let is_known = ["", "tcp", "udp", "sctp"].contains(&protocol.as_str());
+        let own = port_range(&own).filter(|_| is_known).ok_or_else(wrong)?;
+        let published = published.map(|it| port_range(&it).ok_or_else(wrong)).transpose()?;
+        // Docker gives a single port the first free one of a range.
+        if published.as_ref().is_some_and(|it| it.len() != own.len() && own.len() > 1) {
+            return Err(wrong());
         }
-        "deploy" => reader.deploy(value, &mut service.deploy)?,
-        "init" => it.has_init = reader.at(value, &[])?.is_some_and(|it| it.eq_ignore_ascii_case("true")),
-        "stop_signal" => it.stop_signal = reader.at(value, &[])?,
-        "stop_grace_period" => it.stop_grace_period = reader.parsed(value, &[], A_TIME, duration)?,
-        "mem_limit" => it.memory_limit = reader.parsed(value, &[], A_SIZE, size)?,
-        "depends_on" | "links" => {
-            for link in reader.list(value)? {
-                let (name, alias) = link.split_once(':').unwrap_or((&link, &link));
-                it.depends_on.entry(name.into()).or_default();
-                service.links.push((name.into(), alias.into()));
-            }
-            for entry in value.entries() {
-                let expected = "`service_started`, `service_healthy` or `service_completed_successfully`";
-                let condition = reader.parsed(&entry.value, &["condition"], expected, condition)?;
-                let known = it.depends_on.entry(entry.key.clone()).or_default();
-                *known = condition.unwrap_or(*known);
-            }
+        if !["", "tcp"].contains(&protocol.as_str()) {
+            service.note("only the TCP ports of `ports` and `expose` are read");
+            continue;
         }
-        "healthcheck" => reader.health(value, &mut it.health)?,
-        "hostname" => {
-            it.hostname = reader.at(value, &[])?;
-            it.hosts.extend(it.hostname.clone());
+        if own.len() > MOST_PORTS {
+            service.note(format!("only the first {MOST_PORTS} ports of a range are read"));
         }
-        "container_name" => it.hosts.extend(reader.at(value, &[])?),
-        "networks" => {
-            for aliases in value.entries().iter().filter_map(|it| it.value.get("aliases")) {
-                it.hosts.extend(reader.list(aliases)?);
-            }
+        let own = own.take(MOST_PORTS).filter(|port| *port > 0);
+        match published.filter(|it| *it.start() > 0) {
+            Some(published) => service.ports.extend(published.zip(own)),
+            None => service.exposed.extend(own),
         }
-        "network_mode" => match reader.at(value, &[])?.as_deref() {
-            Some("host") => it.has_host_network = true,
-            None | Some("bridge") => it.has_host_network = false,
-            Some(mode) => it.notes.push(format!("`network_mode: {}` is not read", shown(mode))),
-        },
-        "ports" | "expose" => {
-            for item in value.items().iter().filter(|it| it.text_at(&["protocol"]) != Some("udp")) {
-                let short = reader.at(item, &[])?.unwrap_or_default();
-                let mut parts = short.trim_end_matches("/tcp").rsplit(':').map(str::to_owned);
-                let own = ports(reader.at(item, &["target"])?.or(parts.next()));
-                let published = ports(reader.at(item, &["published"])?.or(parts.next()));
-                it.exposed.extend(own.iter().skip(published.len()));
-                it.ports.extend(published.into_iter().zip(own));
-            }
-        }
-        "volumes" => {
-            for item in value.items() {
-                it.volumes.extend(reader.volume(item)?);
-                it.notes.extend(item.at(&["tmpfs", "size"]).map(|_| UNREAD_SIZE.into()));
-            }
-        }
-        "tmpfs" => {
-            for entry in reader.list(value)? {
-                let (target, options) = entry.split_once(':').unwrap_or((&entry, ""));
-                it.volumes.insert(format!("/{}", target.trim_matches('/')), ComposeVolume::Tmpfs);
-                it.notes.extend(options.contains("size=").then(|| UNREAD_SIZE.into()));
-            }
-        }
-        "configs" | "secrets" => {
-            for item in value.items() {
-                match reader.file(key, item, project)? {
-                    (target, Some(volume)) => drop(it.volumes.insert(target, volume)),
-                    (target, None) => it.notes.push(format!("{} is not among your files", shown(&target))),
-                }
-            }
-        }
-        _ if UNREAD.contains(&key) => it.notes.push(format!("`{key}` is not read")),
-        _ => {}
     }
-    service.runtime.in_commands.extend(reader.outside.used_since(0).filter(|_| key == "healthcheck"));
-    service.runtime.outside.extend(reader.outside.values);
+    let mut seen = BTreeSet::new();
+    service.ports.retain(|it| seen.insert(*it));
+    service.exposed.retain(|it| seen.insert((0, *it)));
     Ok(())
 }
 
-impl FieldReader<'_> {
-    /// The text behind these keys, unless it is empty.
-    fn at(&mut self, value: &Value, path: &[&str]) -> Result<Option<String>, PropertiesError> {
-        let text = value.at(path).map(|it| self.loader.text(it, &mut self.outside)).transpose()?;
-        Ok(text.filter(|it| !it.is_empty()))
-    }
-
-    /// The same as `read` understands it. The error says what is `expected`.
-    fn parsed<T>(
-        &mut self,
-        value: &Value,
-        path: &[&str],
-        expected: &str,
-        read: fn(&str) -> Option<T>,
-    ) -> Result<Option<T>, PropertiesError> {
-        let Some((text, field)) = self.at(value, path)?.zip(value.at(path)) else { return Ok(None) };
-        let wrong = || field.place().error(format!("expected {expected}, not `{}`", shown(&text)));
-        read(text.trim()).map(Some).ok_or_else(wrong)
-    }
-
-    fn deploy(&mut self, value: &Value, deploy: &mut Deploy) -> Result<(), PropertiesError> {
-        let expected = "`none`, `on-failure` or `any`";
-        let condition = self.parsed(value, &["restart_policy", "condition"], expected, restart_policy)?;
-        deploy.condition = condition.or(deploy.condition.take());
-        let most =
-            self.parsed(value, &["restart_policy", "max_attempts"], "a number", |it| it.parse().ok())?;
-        deploy.max_attempts = most.or(deploy.max_attempts);
-        let limit = self.parsed(value, &["resources", "limits", "memory"], A_SIZE, size)?;
-        deploy.memory_limit = limit.or(deploy.memory_limit);
-        Ok(())
-    }
-
-    fn list(&mut self, value: &Value) -> Result<Vec<String>, PropertiesError> {
-        let texts = value.one_or_more().into_iter().filter(|it| it.text().is_some());
-        texts.map(|it| self.loader.text(it, &mut self.outside)).collect()
-    }
-
-    fn build(&mut self, value: &Value, service: &mut Service) -> Result<(), PropertiesError> {
-        let (build, folder) = (&mut service.build, &self.loader.folder);
-        let context = self.at(value.get("context").unwrap_or(value), &[])?.map(|it| folder.join(it));
-        service.runtime.context = context.or(service.runtime.context.take()).or(Some(folder.join(".")));
-        for (key, field) in [
-            ("dockerfile", &mut build.file),
-            ("dockerfile_inline", &mut build.inline),
-            ("target", &mut build.target),
-        ] {
-            *field = self.at(value, &[key])?.or(field.take());
-        }
-        let Some(arguments) = value.get("args") else { return Ok(()) };
-        for entry in arguments.entries() {
-            build.arguments.extend(self.at(&entry.value, &[])?.map(|it| (entry.key.clone(), it)));
-        }
-        for item in self.list(arguments)? {
-            build.arguments.extend(item.split_once('=').map(|it| (it.0.into(), it.1.into())));
-        }
-        Ok(())
-    }
-
-    fn health(&mut self, value: &Value, health: &mut HealthCheck) -> Result<(), PropertiesError> {
-        if let Some(test) = value.get("test") {
-            let in_shell = |words: &[String]| vec!["sh".into(), "-c".into(), words.join(" ")];
-            health.test = match &self.list(test)?[..] {
-                [] => None,
-                [first, ..] if first == "NONE" => Some(Vec::new()),
-                [first, words @ ..] if first == "CMD" => Some(words.to_vec()),
-                [first, words @ ..] if first == "CMD-SHELL" => Some(in_shell(words)),
-                words => Some(in_shell(words)),
-            };
-        }
-        if self.at(value, &["disable"])?.as_deref() == Some("true") {
-            health.test = Some(Vec::new());
-        }
-        for (key, field) in health.times() {
-            *field = self.parsed(value, &[key], A_TIME, duration)?.or(*field).filter(|it| !it.is_zero());
-        }
-        let retries = self.parsed(value, &["retries"], "a number", |it| it.parse().ok())?;
-        health.retries = retries.or(health.retries).filter(|it| *it > 0);
-        Ok(())
-    }
-
-    fn volume(&mut self, item: &Value) -> Result<Option<(String, ComposeVolume)>, PropertiesError> {
-        let (source, target, is_read_only) = match self.at(item, &[])? {
-            Some(short) => match short.split(':').collect::<Vec<_>>()[..] {
-                [source, target, ref options @ ..] => {
-                    let is_read_only = options.iter().flat_map(|it| it.split(',')).any(|it| it == "ro");
-                    (Some(source.to_owned()), Some(target.to_owned()), is_read_only)
-                }
-                _ => (None, Some(short.clone()), false),
-            },
-            None => {
-                let is_read_only = item.text_at(&["read_only"]) == Some("true");
-                (self.at(item, &["source"])?, self.at(item, &["target"])?, is_read_only)
-            }
-        };
-        let volume = match source.filter(|it| !it.is_empty()) {
-            Some(path) if path.starts_with('~') => ComposeVolume::Bind(path.into(), is_read_only),
-            Some(path) if path.starts_with(['.', '/']) || item.text_at(&["type"]) == Some("bind") => {
-                ComposeVolume::Bind(self.loader.folder.join(path), is_read_only)
-            }
-            Some(name) => ComposeVolume::Named(name, is_read_only),
-            None if item.text_at(&["type"]) == Some("tmpfs") => ComposeVolume::Tmpfs,
-            None => ComposeVolume::Anonymous,
-        };
-        Ok(target.map(|target| (format!("/{}", target.trim_matches('/')), volume)))
-    }
-
-    /// An entry of `configs` or `secrets`. An external one has no volume.
-    fn file(
-        &mut self,
-        kind: &str,
-        item: &Value,
-        project: &[Rc<Value>],
-    ) -> Result<(String, Option<ComposeVolume>), PropertiesError> {
-        let name = self.at(item.get("source").unwrap_or(item), &[])?.unwrap_or_default();
-        let target = match self.at(item, &["target"])?.unwrap_or_else(|| name.clone()) {
-            target if target.starts_with('/') => target,
-            target if kind == "secrets" => format!("/run/secrets/{target}"),
-            target => format!("/{target}"),
-        };
-        let Some(defined) = project.iter().rev().find_map(|it| it.at(&[kind, &name])) else {
-            return Ok((target, None));
-        };
-        let file =
-            self.at(defined, &["file"])?.map(|it| ComposeVolume::Bind(self.loader.folder.join(it), true));
-        let variable = self.at(defined, &["environment"])?;
-        let value = variable.and_then(|it| self.loader.scope.get(&it, &mut self.outside)).map(str::to_owned);
-        Ok((target, file.or(self.at(defined, &["content"])?.or(value).map(ComposeVolume::Content))))
-    }
-}
-
 /// The ports of `8000` or `8000-8002`.
-fn ports(text: Option<String>) -> Vec<u16> {
-    let text = text.unwrap_or_default();
-    let (first, last) = text.split_once('-').unwrap_or((&text, &text));
-    match (first.parse::<u16>(), last.parse()) {
-        (Ok(first @ 1..), Ok(last)) => (first..=last).take(MOST_PORTS).collect(),
-        _ => Vec::new(),
-    }
-}
-
-fn condition(text: &str) -> Option<DependsOn> {
-    match text {
-        "service_started" => Some(DependsOn::Started),
-        "service_healthy" => Some(DependsOn::Healthy),
-        "service_completed_successfully" => Some(DependsOn::Completed),
-        _ => None,
-    }
-}
-
-/// Compose takes the words of `restart` and of `restart_policy` in both places.
-fn restart_policy(text: &str) -> Option<String> {
-    match text {
-        "no" | "none" | "false" => Some("no".into()),
-        "always" | "any" => Some("always".into()),
-        "unless-stopped" | "on-failure" => Some(text.into()),
-        _ => text.strip_prefix("on-failure:")?.parse::<u32>().ok().map(|_| text.into()),
-    }
-}
-
-/// Reads `1.5g` or `512MB`. All units are powers of 1024. No limit is 0.
-fn size(text: &str) -> Option<u64> {
-    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
-    let unit = unit.to_lowercase();
-    let unit = unit.trim_end_matches('b').trim_end_matches('i');
-    let power = ["", "k", "m", "g", "t", "p"].iter().position(|it| *it == unit)?;
-    Some((number.trim().parse::<f64>().ok()? * (1_u64 << (10 * power)) as f64) as u64)
-}
-
-/// Reads `1m30s`.
-pub(super) fn duration(mut text: &str) -> Option<Duration> {
-    let mut seconds = 0.0;
-    while !text.is_empty() && text != "0" {
-        let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
-        let units = [("ns", 1e-9), ("us", 1e-6), ("ms", 1e-3), ("s", 1.0), ("m", 60.0), ("h", 3600.0)];
-        let (unit, factor) = units.into_iter().find(|it| rest.starts_with(it.0))?;
-        seconds += number.parse::<f64>().ok()? * factor;
-        text = &rest[unit.len()..];
-    }
-    Duration::try_from_secs_f64(seconds).ok()
+fn port_range(text: &str) -> Option<RangeInclusive<u16>> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    Some(first.parse().ok()?..=last.parse().ok()?).filter(|it| !it.is_empty())
 }

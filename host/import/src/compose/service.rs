@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{dockerfile::BuildOptions, runtime, stack::ComposeService};
+use super::{dockerfile::BuildOptions, stack::ComposeService};
 use crate::{
     Place, PropertiesError, dotenv::Variable, files::Budget, interpolation::OutsideVariables, shell::FileText,
 };
@@ -23,19 +23,12 @@ pub(crate) struct Service {
     pub(crate) mounts: Vec<Mount>,
     /// Its variables. Of a repeated one the last counts.
     pub(crate) environment: Vec<Variable>,
-    /// While the project is read: the entries of `environment`. One without a value takes that of the project.
-    pub(crate) written: Vec<(Place, String, Option<String>)>,
-    /// While the project is read: the entries of `env_file`, and whether each is required.
-    pub(crate) env_files: Vec<(PathBuf, bool, Place)>,
     /// Why an `env_file` is missing from `environment`.
     pub(crate) unread: Option<PropertiesError>,
     pub(crate) outside: OutsideVariables,
     /// The fields that matter only if it runs as a program.
     pub(crate) runtime: ComposeService,
     pub(crate) build: BuildOptions,
-    pub(crate) deploy: runtime::Deploy,
-    /// Other services, each with the name by which this one reaches it.
-    pub(crate) links: Vec<(String, String)>,
 }
 
 /// A file or folder of the user's in a container.
@@ -62,23 +55,6 @@ pub(crate) enum MountedFile {
 }
 
 impl Service {
-    /// Forgets what earlier files said about a field.
-    pub(crate) fn clear(&mut self, field: &str) {
-        runtime::clear(self, field);
-        match field {
-            "image" => self.image.clear(),
-            "build" => self.is_built = false,
-            "entrypoint" => self.entrypoint = None,
-            "command" => (self.command, self.mentions_topics) = (None, false),
-            "scale" | "deploy" => self.replicas = None,
-            "profiles" => self.profiles.clear(),
-            "volumes" => self.mounts.clear(),
-            "environment" => self.written.clear(),
-            "env_file" => self.env_files.clear(),
-            _ => {}
-        }
-    }
-
     /// The program that the container runs, with its arguments. Empty for that of the image.
     pub(crate) fn words(&self) -> Vec<String> {
         self.entrypoint.iter().chain(&self.command).flat_map(|it| it.0.clone()).collect()
@@ -136,28 +112,4 @@ impl Service {
         }
         Ok(MountedFile::NotMounted)
     }
-}
-
-/// Splits a `command` that is one text, as Compose does. No shell reads it. Its operators are `;`, `&`, `|`, `<` and `>`.
-pub(crate) fn arguments(text: &str, ends_at_operator: bool) -> Vec<String> {
-    let mut all = Vec::new();
-    let (mut open, mut quote): (Option<String>, Option<char>) = (None, None);
-    let mut rest = text.chars();
-    while let Some(c) = rest.next() {
-        match (c, quote) {
-            ('\\', None | Some('"')) => open.get_or_insert_default().extend(rest.next()),
-            ('"' | '\'', None) => {
-                quote = Some(c);
-                open.get_or_insert_default();
-            }
-            _ if quote == Some(c) => quote = None,
-            // A Dockerfile's variables are filled in afterwards.
-            ('$', Some('\'')) if !ends_at_operator => open.get_or_insert_default().push_str("$$"),
-            (';' | '&' | '|' | '<' | '>', None) if ends_at_operator => break,
-            (' ' | '\t' | '\n', None) => all.extend(open.take()),
-            _ => open.get_or_insert_default().push(c),
-        }
-    }
-    all.extend(open);
-    all
 }

@@ -12,7 +12,7 @@ pub use super::dockerfile::{
 };
 use super::{container::Container, images::ImageFamily, uses_tools};
 pub use crate::shell::started::{StartedCommand, started_commands};
-use crate::{ExistingNode, commands::ToolOptions, listed, shell::UNKNOWN};
+use crate::{ExistingNode, commands::ToolOptions, files::MOST_NOTES, listed, shell::UNKNOWN, shown};
 
 /// A service of a compose project.
 #[derive(Clone, Debug, Default)]
@@ -74,6 +74,21 @@ pub struct ComposeService {
     pub volumes: BTreeMap<String, ComposeVolume>,
     /// What is not read of it, one sentence each.
     pub notes: Vec<String>,
+    /// The service in whose `pre_start` it is.
+    pub hook_of: Option<String>,
+}
+
+impl ComposeService {
+    pub(super) fn note(&mut self, text: impl Into<String>) {
+        let text = text.into();
+        if self.notes.len() < MOST_NOTES && !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
+    }
+
+    pub(super) fn note_unread(&mut self, keys: BTreeSet<String>) {
+        keys.iter().for_each(|key| self.note(format!("`{}` is not read", shown(key))));
+    }
 }
 
 /// What a service is to the cluster.
@@ -154,7 +169,7 @@ pub enum ComposeVolume {
     Anonymous,
     /// A directory in memory.
     Tmpfs,
-    /// A named volume, and whether it is read-only.
+    /// A named volume or `NAME/subpath`, and whether it is read-only.
     Named(String, bool),
     /// A file or folder of the user's, and whether it is read-only.
     Bind(PathBuf, bool),
@@ -163,26 +178,15 @@ pub enum ComposeVolume {
 }
 
 /// `node` is the node that the container runs, with the number of its first broker.
-pub(super) fn service_of(
-    container: &Container<'_>,
-    node: Option<(&ExistingNode, u32)>,
-    project: &str,
-) -> ComposeService {
+pub(super) fn service_of(container: &Container<'_>, node: Option<(&ExistingNode, u32)>) -> ComposeService {
     let service = container.service;
     let mut it = service.runtime.clone();
     it.name.clone_from(&service.name);
-    it.restart = service.deploy.restart().or(it.restart);
-    it.memory_limit = service.deploy.memory_limit.or(it.memory_limit).filter(|limit| *limit > 0);
     it.replicas = service.replicas.unwrap_or(1);
     it.entrypoint = service.entrypoint.clone().map(|it| it.0);
     it.command = service.command.clone().map(|it| it.0);
     it.environment = service.environment.iter().map(|it| (it.name.clone(), it.value.clone())).collect();
     it.outside.extend(service.outside.values.clone());
-    it.images = match service.image.as_str() {
-        "" if service.is_built => ["-", "_"].map(|between| format!("{project}{between}{}", it.name)).into(),
-        "" => Vec::new(),
-        image => vec![image.into()],
-    };
     it.notes.extend(service.unread.iter().map(ToString::to_string));
     if !service.outside.unset.is_empty() {
         it.notes.push(format!("variables without a value: {}", listed(&service.outside.unset)));

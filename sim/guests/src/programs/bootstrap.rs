@@ -5,7 +5,7 @@
 use std::net::SocketAddrV4;
 
 use trial_model::{event::Event, protocol::ApiKey};
-use trial_scenario::{file::Program, services::BrokerListener};
+use trial_scenario::{file::Program, placeholders, services::BrokerListener};
 
 use super::addresses::{Addresses, BROKER_PORT};
 
@@ -31,7 +31,8 @@ impl BootstrapWatch {
     pub fn of(program: &Program, listeners: &[BrokerListener]) -> BootstrapWatch {
         let settings = Vec::from_iter(program.words().chain(program.env.values()).cloned()).join(" ");
         BootstrapWatch {
-            is_open: !settings.contains("{bootstrap}") && listeners.iter().any(|it| it.unusable.is_some()),
+            is_open: placeholders::named_in(&settings).all(|name| name != "bootstrap")
+                && listeners.iter().any(|it| it.unusable.is_some()),
             is_on_host: program.localhost.is_some(),
             settings,
             ..BootstrapWatch::default()

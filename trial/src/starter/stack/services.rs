@@ -71,7 +71,7 @@ impl Stack<'_> {
     pub(super) fn member_of(&mut self, service: &ComposeService) -> Result<Member, String> {
         let name = &service.name;
         let typed = self.options.run.iter().rfind(|it| it.0 == *name).map(|it| it.1.as_str());
-        let is_unwanted = self.options.without.contains(name);
+        let is_unwanted = service.hook_of.iter().chain([name]).any(|it| self.options.without.contains(it));
         let can_run = matches!(service.role, ServiceRole::Other | ServiceRole::KafkaTools(_));
         let mut member = match without_program(service) {
             Some(became) if !can_run && (typed.is_some() || is_unwanted) => {

@@ -31,7 +31,7 @@ pub use patterns::{fits, name_of, names_in, normal, relative};
 pub(super) use services::read_all;
 use syntax::{Expander, Instruction, first_word, split};
 
-use super::{runtime::duration, stack::HealthCheck};
+use super::{scalars::duration, stack::HealthCheck};
 use crate::{
     Place, PropertiesError,
     dotenv::Variable,
