@@ -177,3 +177,22 @@ def test_listeners(folder: Path, tls: bool) -> None:
 )
 def test_mistakes(folder: Path, entry: Json, message: str) -> None:
     assert message in run(folder, stub(), entry)
+
+
+@pytest.mark.parametrize(("keys", "last"), [({}, "new"), ({"idle_timeout": "1m"}, "kept")])
+def test_a_stub_closes_an_idle_connection(folder: Path, keys: Json, last: str) -> None:
+    text = run(folder, shell("python -S keeps_alive.py 0 3 3 6"), stub(**keys), phases={"chaos": "15s"})
+    assert re.findall(r"<(\w+)>", printed(folder)) == ["new", "kept", "kept", last]
+    assert ("closed 1 idle connection (timeout 5s)" in text) == (last == "new")
+
+
+def test_a_request_can_cross_the_closing_of_its_connection(folder: Path) -> None:
+    run(folder, shell("python -S keeps_alive.py" + " 0.0999" * 60), stub(idle_timeout="100ms"))
+    assert "<stale>" in printed(folder)
+
+
+def test_a_form_has_fields_in_any_order(folder: Path) -> None:
+    charge = f"{CURL} -H 'Idempotency-Key: a' pay -d"
+    run(folder, shell(*(f"{charge} '{it}'" for it in ("a=1+%32&b=3", "b=3&a=1+2", "a=1"))), stub(body=["{/a}"]))
+    assert printed(folder).count('["1 2"] <200>') == 2
+    assert "<422>" in printed(folder)

@@ -88,6 +88,13 @@ impl Request {
         self.target.split_once('?').map_or(&self.target, |it| it.0)
     }
 
+    /// The fields of its body, if that is a form.
+    pub fn form(&self) -> Option<Vec<(String, String)>> {
+        let kind = self.header("content-type")?.split(';').next()?.trim();
+        let is_form = kind.eq_ignore_ascii_case("application/x-www-form-urlencoded");
+        is_form.then(|| form_fields(&String::from_utf8_lossy(&self.body)))
+    }
+
     /// Whether the server closes the connection after its response.
     pub fn closes(&self) -> bool {
         has_token(&self.headers, "connection", "close")
@@ -354,6 +361,27 @@ impl Url {
 /// Writes `%XX` for each byte that does not stay.
 pub fn percent_encode(text: &str, stays: impl Fn(u8) -> bool) -> String {
     text.bytes().map(|it| if stays(it) { char::from(it).to_string() } else { format!("%{it:02X}") }).collect()
+}
+
+/// The reverse of [`percent_encode`]. A `%` without two hexadecimal digits stays.
+pub fn percent_decode(text: &str) -> String {
+    let mut pieces = text.split('%');
+    let mut bytes = Vec::from(pieces.next().unwrap_or_default());
+    for piece in pieces {
+        let hex = piece.get(..2).filter(|hex| hex.bytes().all(|it| it.is_ascii_hexdigit()));
+        match hex.and_then(|hex| u8::from_str_radix(hex, 16).ok()) {
+            Some(byte) => bytes.extend([byte].into_iter().chain(piece.bytes().skip(2))),
+            None => bytes.extend(b"%".iter().copied().chain(piece.bytes())),
+        }
+    }
+    String::from_utf8_lossy(&bytes).into()
+}
+
+/// The names and values of a query, or of a body in `application/x-www-form-urlencoded`.
+pub fn form_fields(text: &str) -> Vec<(String, String)> {
+    let decode = |part: &str| percent_decode(&part.replace('+', " "));
+    let pairs = text.split('&').filter(|it| !it.is_empty()).map(|it| it.split_once('=').unwrap_or((it, "")));
+    pairs.map(|(name, value)| (decode(name), decode(value))).collect()
 }
 
 fn values<'a>(headers: &'a Headers, name: &str) -> impl Iterator<Item = &'a str> {

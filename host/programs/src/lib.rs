@@ -42,6 +42,7 @@ use std::net::SocketAddrV4;
 pub use affinity::on_one_cpu;
 pub use container::{Container, Volume, VolumeSource};
 pub use disk::{Disk, DiskFault};
+pub use files::TrustStores;
 pub use jar::{Jar, JarEntry};
 pub use launch::{Launch, ServerLaunch};
 pub use machine::cpu::ProgramCpu;

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{ProgramCpu, files::FileSystem, system_files};
+use crate::{ProgramCpu, TrustStores, files::FileSystem, system_files};
 
 /// The working directory, as programs see it.
 pub const WORKING_DIRECTORY: &str = "/trial/work";
@@ -120,6 +120,11 @@ impl Stage {
     /// Sets the seed that orders the entries of directories. Call it before a machine starts.
     pub fn set_seed(&mut self, seed: u64) {
         self.files.seed = seed;
+    }
+
+    /// Lets programs find a further authority in the trust stores that they open. Call it before a machine starts.
+    pub fn extend_trust_stores(&mut self, stores: Box<dyn TrustStores>) {
+        self.files.trust.stores = Some(stores);
     }
 
     /// Hides a real path in the folder, which need not exist yet. Call it before a machine starts.

@@ -135,6 +135,7 @@ fn login(settings: &Settings) -> Result<(Mechanism, String, String), String> {
             key,
             path.ok_or(format!("OAUTHBEARER needs a token in a file: {key}=file:PATH"))?,
         )?;
+        let token = keystore::without_byte_order_marks(&token);
         return Ok((mechanism, String::new(), String::from_utf8_lossy(&token).trim().into()));
     }
     let mut jaas = crate::jaas::options(settings)?;

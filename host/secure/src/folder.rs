@@ -75,6 +75,7 @@ impl Folder {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 make().and_then(|text| self.write(name, &text).map(|()| text))
             }
+            Ok(text) => Ok(text.trim_start_matches('\u{feff}').into()),
             read => read.map_err(|error| format!("cannot read {}: {error}", printable(&self.path(name)))),
         }
     }

@@ -1,6 +1,6 @@
-//! Reads Java's keystore format JKS.
+//! Reads Java's keystore format JKS, and adds a trusted certificate.
 
-use bytes::Buf;
+use bytes::{Buf, BufMut};
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 
 use crate::{
@@ -21,10 +21,30 @@ pub(crate) fn read(file: &[u8], password: &str, key_password: Option<&str>) -> O
     if !password.is_empty() && pbe::sha1(&[&pbe::utf16(password), CHECKSUM_SALT, content]) != checksum {
         return Err(pbe::WRONG_PASSWORD);
     }
+    store.has_key = key.is_some();
     if let Some((key, password)) = key.zip(key_password) {
         store.key = Some(PrivatePkcs8KeyDer::from(pbe::decrypt_key(key, password)?).into());
     }
     Ok(store)
+}
+
+/// The file with one more trusted certificate.
+pub(crate) fn with_trusted(file: &[u8], password: &str, alias: &str, certificate: &[u8]) -> Option<Vec<u8>> {
+    let mut content = file.split_last_chunk::<20>()?.0.to_vec();
+    let count: &mut [u8; 4] = content.get_mut(8..)?.first_chunk_mut()?;
+    *count = u32::from_be_bytes(*count).checked_add(1)?.to_be_bytes();
+    let put = |content: &mut Vec<u8>, bytes: &[u8], width: usize| {
+        content.put_uint(bytes.len() as u64, width);
+        content.put_slice(bytes);
+    };
+    content.put_u32(TRUSTED_ENTRY);
+    put(&mut content, alias.as_bytes(), 2);
+    // The time of its creation.
+    content.put_u64(0);
+    put(&mut content, b"X.509", 2);
+    put(&mut content, certificate, 4);
+    content.extend(pbe::sha1(&[&pbe::utf16(password), CHECKSUM_SALT, &content]));
+    Some(content)
 }
 
 /// The certificates, and the first key, which is still encrypted.

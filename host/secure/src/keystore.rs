@@ -18,6 +18,29 @@ pub(crate) struct Store {
     /// What it trusts as a truststore. Of a key's chain in PKCS12 or JKS, Java trusts only the first certificate.
     pub(crate) trusted: Vec<CertificateDer<'static>>,
     pub(crate) key: Option<PrivateKeyDer<'static>>,
+    /// Whether PKCS12 or JKS has a key, even if that was not read.
+    pub(crate) has_key: bool,
+}
+
+pub(crate) enum StoreFormat {
+    Jks,
+    Pkcs12,
+    Pem,
+}
+
+impl StoreFormat {
+    pub(crate) fn of(file: &[u8]) -> StoreFormat {
+        match file {
+            [0xfe, 0xed, 0xfe, 0xed, ..] => StoreFormat::Jks,
+            [0x30, ..] => StoreFormat::Pkcs12,
+            _ => StoreFormat::Pem,
+        }
+    }
+}
+
+/// Editors put one before a text. In joined files, each part has its own.
+pub(crate) fn without_byte_order_marks(text: &[u8]) -> Vec<u8> {
+    String::from_utf8_lossy(text).replace('\u{feff}', "").into()
 }
 
 /// The bytes of a file that a setting names.
@@ -63,10 +86,14 @@ impl Store {
 
     /// The error continues a sentence about the file. Without `key_password` no encrypted key is read.
     pub(crate) fn parse(bytes: &[u8], password: &str, key_password: Option<&str>) -> Result<Store, String> {
-        let store = match bytes {
-            [0xfe, 0xed, 0xfe, 0xed, ..] => jks::read(bytes, password, key_password)?,
-            [0x30, ..] => pkcs12::read(bytes, password, key_password)?,
-            _ => {
+        let store = match StoreFormat::of(bytes) {
+            StoreFormat::Jks => jks::read(bytes, password, key_password)?,
+            StoreFormat::Pkcs12 => pkcs12::read(bytes, password, key_password)?,
+            StoreFormat::Pem if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) => {
+                return Err("is UTF-16: save it as UTF-8".into());
+            }
+            StoreFormat::Pem => {
+                let bytes = &without_byte_order_marks(bytes)[..];
                 let certificates: Vec<_> = CertificateDer::pem_slice_iter(bytes)
                     .collect::<Result<_, _>>()
                     .map_err(|_| "is damaged PEM")?;
@@ -76,7 +103,7 @@ impl Store {
                     }
                     None => PrivateKeyDer::from_pem_slice(bytes).ok(),
                 };
-                Store { trusted: certificates.clone(), certificates, key }
+                Store { trusted: certificates.clone(), certificates, key, ..Store::default() }
             }
         };
         match store.certificates.is_empty() && store.trusted.is_empty() {

@@ -1,4 +1,4 @@
-//! TLS and SASL for real Kafka clients, on sockets and as programs in the simulation.
+//! TLS and SASL for real Kafka clients, on sockets and as programs in the simulation. Also the TLS and the tokens of stubs.
 //!
 //! This crate has no socket of its own, and no cipher, hash or curve: those are in `ring` and RustCrypto. What a
 //! principal may do is decided in the model. Errors are sentences for the user, and never contain a secret.
@@ -34,6 +34,11 @@ pub mod simulated;
 mod simulated_client;
 pub mod tunnel;
 mod client;
+
+// Simulated HTTP servers.
+pub mod stubs;
+pub mod oidc;
+
 #[cfg(test)]
 mod tests;
 

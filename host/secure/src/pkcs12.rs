@@ -1,9 +1,9 @@
-//! Reads PKCS12 (RFC 7292) as Java does.
+//! Reads PKCS12 (RFC 7292) as Java does, and adds a trusted certificate.
 //!
 //! The file's own checksum is not verified. A wrong password shows when a part is decrypted.
 
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
-use yasna::Tag;
+use yasna::{Tag, construct_der, models::ObjectIdentifier};
 
 use crate::{
     der::{Outcome, elements, first, members, octets, oid, parsed},
@@ -16,6 +16,9 @@ const DATA: &[u64] = &[1, 2, 840, 113_549, 1, 7, 1];
 const KEY_BAG: &[u64] = &[1, 2, 840, 113_549, 1, 12, 10, 1, 1];
 const ENCRYPTED_KEY_BAG: &[u64] = &[1, 2, 840, 113_549, 1, 12, 10, 1, 2];
 const CERTIFICATE_BAG: &[u64] = &[1, 2, 840, 113_549, 1, 12, 10, 1, 3];
+const X509_CERTIFICATE: &[u64] = &[1, 2, 840, 113_549, 1, 9, 22, 1];
+const FRIENDLY_NAME: &[u64] = &[1, 2, 840, 113_549, 1, 9, 20];
+const ANY_KEY_USAGE: &[u64] = &[2, 5, 29, 37, 0];
 /// A key and its certificate have the same value of this attribute.
 const LOCAL_KEY_ID: &[u64] = &[1, 2, 840, 113_549, 1, 9, 21];
 /// `keytool -importcert` marks a certificate with this attribute.
@@ -26,6 +29,7 @@ pub(crate) fn read(file: &[u8], password: &str, key_password: Option<&str>) -> O
     let (mut store, mut key_id, mut certificates) = (Store::default(), None, Vec::new());
     for bag in bags(file, password)? {
         let ((kind, content), id) = (typed(&bag)?, attribute(&bag, LOCAL_KEY_ID));
+        store.has_key |= matches!(&kind[..], KEY_BAG | ENCRYPTED_KEY_BAG);
         let key = match (&kind[..], key_password.filter(|_| store.key.is_none())) {
             (CERTIFICATE_BAG, _) => {
                 let certificate = CertificateDer::from(octets(&typed(&content)?.1)?);
@@ -50,6 +54,32 @@ pub(crate) fn read(file: &[u8], password: &str, key_password: Option<&str>) -> O
         next = certificates.iter().position(|it| last.issuer != last.subject && it.1.subject == last.issuer);
     }
     Ok(store)
+}
+
+/// The file with one more trusted certificate. It has no checksum, like the `cacerts` of a JDK.
+pub(crate) fn with_trusted(file: &[u8], alias: &str, certificate: &[u8]) -> Outcome<Vec<u8>> {
+    let identifier = |oid: &[u64]| construct_der(|it| it.write_oid(&ObjectIdentifier::from_slice(oid)));
+    let sequence = |parts: &[Vec<u8>]| {
+        construct_der(|it| it.write_sequence(|all| parts.iter().for_each(|part| all.next().write_der(part))))
+    };
+    let set = |parts: &[Vec<u8>]| {
+        construct_der(|it| it.write_set_of(|all| parts.iter().for_each(|part| all.next().write_der(part))))
+    };
+    let tagged =
+        |der: &[u8]| construct_der(|it| it.write_tagged(Tag::context(0), |inner| inner.write_der(der)));
+    let wrapped = |kind: &[u64], bytes: &[u8]| {
+        sequence(&[identifier(kind), tagged(&construct_der(|it| it.write_bytes(bytes)))])
+    };
+    let attributes = set(&[
+        sequence(&[identifier(FRIENDLY_NAME), set(&[construct_der(|it| it.write_bmp_string(alias))])]),
+        sequence(&[identifier(TRUSTED_KEY_USAGE), set(&[identifier(ANY_KEY_USAGE)])]),
+    ]);
+    let bag =
+        sequence(&[identifier(CERTIFICATE_BAG), tagged(&wrapped(X509_CERTIFICATE, certificate)), attributes]);
+    let [version, all] = first(file)?;
+    let mut containers = elements(&octets(&typed(&all)?.1)?)?;
+    containers.push(wrapped(DATA, &sequence(&[bag])));
+    Ok(sequence(&[version, wrapped(DATA, &sequence(&containers))]))
 }
 
 fn bags(file: &[u8], password: &str) -> Outcome<Vec<Vec<u8>>> {

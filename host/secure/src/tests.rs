@@ -23,12 +23,12 @@ const NOW: Timestamp = Timestamp(1_700_000_000_000);
 /// An EC key and its certificate for `CN=alice,O=Shop\, Inc`, written by OpenSSL 3 with the password `secret`.
 const PKCS12: &str = include_str!("tests/alice.p12.base64");
 
-fn pkcs12() -> Vec<u8> {
+pub(crate) fn pkcs12() -> Vec<u8> {
     BASE64_STANDARD.decode(PKCS12.split_whitespace().collect::<String>()).unwrap()
 }
 
 /// An EC key and its self-signed certificate for `CN=localhost`, written by keytool with the password `secret`.
-fn jks() -> Vec<u8> {
+pub(crate) fn jks() -> Vec<u8> {
     BASE64_STANDARD.decode(include_str!("tests/localhost.jks.base64").replace('\n', "")).unwrap()
 }
 
@@ -217,6 +217,18 @@ fn stores_are_read_with_their_passwords() {
         .into_iter()
         .collect();
     assert_eq!(Store::truststore(&inline).unwrap().unwrap().certificates.len(), 1);
+}
+
+#[test]
+fn pem_with_a_byte_order_mark_and_crlf_is_read_like_a_clean_file() {
+    let clean = Served::new().file("broker.pem");
+    // Such files are also joined, as by `cat key.pem certificate.pem`.
+    let saved = clean.replace("-----BEGIN", "\u{feff}-----BEGIN").replace('\n', "\r\n");
+    let [clean, saved] = [clean, saved].map(|it| Store::parse(it.as_bytes(), "", Some("")).unwrap());
+    assert!(saved.key.is_some());
+    assert_eq!((saved.key, saved.certificates), (clean.key, clean.certificates));
+    let wide = Store::parse(b"\xff\xfe-\0-\0", "", None).err();
+    assert_eq!(wide.as_deref(), Some("is UTF-16: save it as UTF-8"));
 }
 
 #[test]

@@ -60,9 +60,11 @@ impl TokenRules {
         let url = settings.get(KEYS).unwrap_or_default();
         let path = url.strip_prefix("file://").or(url.strip_prefix("file:"));
         let path = path.ok_or_else(|| format!("`{KEYS}` is `{}`: expected file:PATH", printable(url)))?;
-        let keys = serde_json::from_slice::<Value>(&keystore::read(KEYS, path)?)
-            .ok()
-            .and_then(|it| it["keys"].as_array().cloned());
+        let keys = serde_json::from_slice::<Value>(&keystore::without_byte_order_marks(&keystore::read(
+            KEYS, path,
+        )?))
+        .ok()
+        .and_then(|it| it["keys"].as_array().cloned());
         let text = |key: &str| settings.get(&format!("sasl.oauthbearer.{key}")).map(str::to_owned);
         Ok(TokenRules {
             keys: Some(

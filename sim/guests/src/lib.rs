@@ -4,6 +4,7 @@
 //! instant, and `finish` after its last.
 //!
 //! - `inputs`: the samples and templates that clients send.
+//! - `logins`: the realms of stubs, and the tokens that clients send.
 //! - `programs`: the user's own programs.
 //! - `kafka`: Apache Kafka's own servers.
 //! - `cache`: keeps what depends only on unchanged files.
@@ -21,6 +22,8 @@
 
 #[cfg(feature = "wire")]
 mod inputs;
+#[cfg(feature = "wire")]
+mod logins;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod programs;
 #[cfg(all(feature = "wire", target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
@@ -49,7 +52,10 @@ use trial_scenario::Scenario;
 use trial_world::World;
 
 #[cfg(feature = "wire")]
-pub use self::inputs::{Inputs, add_inputs};
+pub use self::{
+    inputs::{Inputs, add_inputs},
+    logins::check_logins,
+};
 pub use self::{machines::*, outcome::ProgramOutcome};
 
 /// Builds the world of a short run that fills a cache: with seed 1, without a judge or guests, and ending at an instant.

@@ -11,11 +11,12 @@ const LARGEST: u64 = 16 << 20;
 const LARGEST_SECRET: u64 = 500 << 10;
 
 impl Scenario {
-    /// The `env_file` of each program, of each input and of `verify`.
+    /// The `env_file` of each program, of each input, of each stub and of `verify`.
     pub fn env_files(&self) -> impl Iterator<Item = &String> {
         let of_inputs = self.workload.iter().filter_map(|it| it.sender()?.input).map(|it| &it.env_file);
         let of_verify = self.verify.iter().map(|it| &it.env_file);
-        self.programs().map(|it| &it.env_file).chain(of_inputs).chain(of_verify).flatten()
+        let of_stubs = self.oidc_providers().map(|(_, it)| &it.env_file);
+        self.programs().map(|it| &it.env_file).chain(of_inputs).chain(of_stubs).chain(of_verify).flatten()
     }
 
     /// The variables of such a file. Fails with a sentence that has no value.

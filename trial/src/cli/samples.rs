@@ -2,7 +2,10 @@
 
 use trial_model::printable::printable;
 use trial_services::input::InputError;
-use trial_sim::{guests::Inputs, world::clock::EPOCH};
+use trial_sim::{
+    guests::{Inputs, check_logins},
+    world::clock::EPOCH,
+};
 
 use crate::scenario::{self, Change, Scenario, Source, diagnostic::Problem};
 
@@ -12,17 +15,16 @@ pub fn load(source: &Source, changes: &[Change]) -> Result<(Scenario, String), V
     source.file.iter().for_each(|file| scenario.anchor_folder(file));
     let lines = check(&scenario).map_err(|(actor, error)| {
         let at = scenario::load::place_in_input(&source.text, actor, error.key);
-        vec![Problem::new(
-            error.message,
-            at,
-            format!("`{}` cannot send this", scenario.workload[actor].name()),
-        )]
+        let actor = &scenario.workload[actor];
+        let verb = if actor.is_load() { "send" } else { "serve" };
+        vec![Problem::new(error.message, at, format!("`{}` cannot {verb} this", actor.name()))]
     })?;
     Ok((scenario, lines))
 }
 
 /// A line about each input, or the actor whose input is wrong.
 pub fn check(scenario: &Scenario) -> Result<String, (usize, InputError)> {
+    check_logins(scenario)?;
     let (inputs, mut lines) = (Inputs::load(scenario)?, String::new());
     // An actor's last client has its highest ids.
     for client in scenario.clients().iter().filter(|it| it.nth + 1 == scenario.workload[it.actor].count()) {

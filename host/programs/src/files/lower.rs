@@ -124,6 +124,7 @@ impl FileSystem {
         let (inode, is_writable) = (it.status.inode, self.inode(directory).is_writable);
         self.inodes.insert(inode, Inode { entry: (directory, name.into()), is_writable, ..it });
         self.inode_mut(directory).entries.insert(name.into(), inode);
+        self.extend_trust_store(inode, name);
         Ok(Some(inode))
     }
 
@@ -164,7 +165,7 @@ impl FileSystem {
     pub(super) fn note_read(&mut self, inode: u64) {
         let it = &self.inodes[&inode];
         if let Some(lower) = it.lower.as_ref().filter(|lower| it.is_regular() && lower.in_image.is_none()) {
-            self.read.extend(if it.is_stored {
+            self.read.extend(if it.is_stored && !self.trust.extended.contains(&inode) {
                 relocation::source_of_cache(&lower.real)
             } else {
                 Some(lower.real.clone())

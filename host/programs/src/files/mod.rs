@@ -8,6 +8,7 @@
 //! - `volumes`: the volumes and bind mounts of a container.
 //! - `home`: saves a home directory for later runs.
 //! - `lower`, `relocation`: the real files from before the run, without the paths and times of one checkout.
+//! - `trust`: the trust stores among them, with one more authority.
 //! - `upper`: the real files of the run.
 //! - `sought`: the real paths that a run has looked for.
 //! - `requests`: which function carries out which request.
@@ -23,6 +24,7 @@ mod volumes;
 mod home;
 mod lower;
 mod relocation;
+mod trust;
 mod upper;
 mod sought;
 mod requests;
@@ -55,6 +57,7 @@ pub use self::{
     contents::zero,
     mounts::{Mount, Source},
     relocation::Relocation,
+    trust::TrustStores,
     upper::extents,
 };
 use self::{descriptions::Descriptions, inode::Inode, inotify::Inotify, journal::Journal, mounts::Namespace};
@@ -110,6 +113,7 @@ pub struct FileSystem {
     /// Real files and directories that Trial has made, by the paths at which machines see them.
     pub shown: BTreeMap<PathBuf, PathBuf>,
     pub relocation: Relocation,
+    pub trust: trust::Trust,
     /// The real files from before the run that were opened.
     pub read: BTreeSet<PathBuf>,
     /// The names that were looked up in each real directory of the user, with its path.

@@ -76,6 +76,7 @@ impl FileSystem {
         let (inode, done) = (at.existing(), |()| FileOutcome::Done);
         match action {
             Shortcut => {
+                self.search_for_trust_stores(inode?);
                 let Some(shortcut) = self.shortcut(inode?) else { return Ok(FileOutcome::Done) };
                 // The process now looks up names without the simulator.
                 self.note_sought(inode?, b"*");

@@ -210,6 +210,7 @@ fn host_programs(
     };
     stage.keeps_waiting = world.share_progress();
     stage.set_seed(seed);
+    services::https::extend_trust_stores(&mut stage, scenario);
     let of_workload =
         scenario.all_clients().into_iter().filter_map(|client| match &scenario.workload[client.actor] {
             Actor::Program(it) => Some((client.id, client.name, client.nth, it.clone())),
@@ -485,7 +486,7 @@ impl Programs {
             let errors = guest.connections.observer.exchanges.possible_errors();
             self.outcome.possible_errors.extend(errors.map(|it| (guest.node, it.api, it.error)));
         }
-        self.outcome.files_read = stage.files_read();
+        self.outcome.files_read.extend(stage.files_read());
         self.outcome.paths_sought = stage.paths_sought();
         guests.iter().for_each(|it| JvmTuner::report(it, &mut self.outcome));
         self.homes.report(&mut self.outcome);

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     AboutActor, ActorKind, RunsAs,
     mistakes::{FieldPath, Mistakes, is_word},
+    oidc::Login,
 };
 use crate::{
     input::{Input, Sender, Target},
@@ -29,6 +30,9 @@ pub struct HttpClient {
     /// The body, the key and the headers of each request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub input: Option<Box<Input>>,
+    /// Sends an access token of a stub with each request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<Box<Login>>,
     /// How long it waits for a response. Default: `"10s"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
@@ -73,6 +77,14 @@ impl ActorKind for HttpClient {
         let (name, chaos, at) = (&self.name, mistakes.scenario.phases.chaos, FieldPath::default());
         mistakes.check_method(self.method.as_deref(), &at);
         self.check_url(mistakes, at.key("url"));
+        if let Some(login) = &self.login {
+            login.validate(mistakes, &at.key("login"));
+            let mut headers = self.input.iter().flat_map(|it| it.headers.keys());
+            if headers.any(|it| it.eq_ignore_ascii_case("authorization")) {
+                let title = "`login` and the header `Authorization` exclude each other";
+                mistakes.add(at.key("login"), title, "remove one");
+            }
+        }
         if self.timeout.is_some_and(|it| it.0.is_zero()) {
             mistakes.add(at.key("timeout"), format!("`{name}` would wait for no response"), "more than 0s");
         }

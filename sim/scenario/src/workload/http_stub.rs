@@ -9,8 +9,9 @@ use serde_json::Value;
 use super::{
     AboutActor, ActorKind, HttpEndpoint, RunsAs,
     mistakes::{FieldPath, Mistakes, is_word},
+    oidc::OidcProvider,
 };
-use crate::values::{Chance, Spread};
+use crate::values::{Chance, Span, Spread};
 
 /// An HTTP server that stands in for an outside API, and remembers the requests that took effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -18,8 +19,8 @@ use crate::values::{Chance, Spread};
 pub struct HttpStub {
     /// Name of the node, and its host name.
     pub name: String,
-    /// Whether it speaks HTTPS. Programs get its authority as /tmp/stubs/ca.pem, and in variables such as `SSL_CERT_FILE`.
-    /// Default: false.
+    /// Whether it speaks HTTPS. Programs find its authority in their trust stores, as /tmp/stubs/ca.pem, and in variables such
+    /// as `SSL_CERT_FILE`. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub https: bool,
     /// Default: 80, or 443 with `https`.
@@ -28,7 +29,7 @@ pub struct HttpStub {
     /// More host names, such as `["api.pay.example"]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<String>,
-    /// The status for requests that no route matches. Default: 200, or 404 with `routes` and without `body`.
+    /// The status for requests that no route matches. Default: 200, or 404 with `routes` or `oidc` and without `body`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<u16>,
     /// The body for those requests, as in a route.
@@ -50,6 +51,12 @@ pub struct HttpStub {
     /// `"Idempotency-Key"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idempotency_header: Option<String>,
+    /// It closes a connection that has had no request for so long after a response. Default: `"5s"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub idle_timeout: Option<Span>,
+    /// Makes it an OpenID Connect provider that signs tokens, such as Keycloak. `routes` take precedence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oidc: Option<Box<OidcProvider>>,
 }
 
 impl ActorKind for HttpStub {
@@ -66,7 +73,12 @@ impl ActorKind for HttpStub {
     }
 
     fn endpoint(&self) -> Option<HttpEndpoint> {
-        Some(HttpEndpoint { port: self.port.unwrap_or(if self.https { 443 } else { 80 }), https: self.https })
+        Some(HttpEndpoint {
+            port: self.port.unwrap_or(if self.https { 443 } else { 80 }),
+            https: self.https,
+            // That of Node, Apache and uvicorn.
+            idle_timeout: self.idle_timeout.unwrap_or(Span::millis(5_000)),
+        })
     }
 
     fn own_faults(&self) -> Vec<&'static str> {
@@ -93,6 +105,7 @@ impl ActorKind for HttpStub {
         if let Some(name) = self.idempotency_header.as_ref().filter(|it| !it.is_empty()) {
             check_header(mistakes, name, at.key("idempotency_header"));
         }
+        self.oidc.iter().for_each(|it| it.validate(mistakes, &at.key("oidc")));
         for (nth, route) in self.routes.iter().enumerate() {
             let (at, path) = (at.key("routes").nth(nth), &route.path);
             mistakes.check_method(route.method.as_deref(), &at);
@@ -123,8 +136,8 @@ pub struct StubRoute {
     /// Headers of the response.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// JSON or text. `{seq}` stands for the number of the request, and a whole string `"{/amount}"` for that field of it.
-    /// Default: `{}`.
+    /// JSON or text. `{seq}` stands for the number of the request, and a whole string `"{/amount}"` for that field of its
+    /// JSON or form. Default: `{}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<Value>,
     /// Whether the requests take effect. Default: with 2xx, except for GET, HEAD and OPTIONS.

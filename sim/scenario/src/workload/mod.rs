@@ -3,6 +3,7 @@
 //! To add an actor, write its file, declare it, and add it to the list at the end. "Adding an actor" in
 //! `docs/internals/extending.md` has all steps.
 //!
+//! - `oidc`: the keys of a stub that signs tokens, and of a client that sends them.
 //! - `mistakes`: what an actor finds wrong with its own fields.
 
 pub mod producer;
@@ -13,6 +14,7 @@ pub mod program;
 pub(crate) mod share_consumer;
 pub mod http_client;
 pub mod http_stub;
+pub mod oidc;
 pub(crate) mod schema_registry;
 pub mod mistakes;
 
@@ -22,7 +24,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use self::mistakes::Mistakes;
-use super::{file::Config, input::Sender, racks::CLIENT_RACK, values::Rate};
+use super::{
+    file::Config,
+    input::Sender,
+    racks::CLIENT_RACK,
+    values::{Rate, Span},
+};
 
 /// What is true of every actor of a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +60,8 @@ pub struct HttpEndpoint {
     pub port: u16,
     /// Whether it speaks TLS.
     pub https: bool,
+    /// How long it keeps a connection open after a response.
+    pub idle_timeout: Span,
 }
 
 /// The values of an actor that fuzzing and shrinking may change.

@@ -36,7 +36,9 @@ impl ActorKind for SchemaRegistry {
     }
 
     fn endpoint(&self) -> Option<HttpEndpoint> {
-        Some(HttpEndpoint { port: self.port.unwrap_or(8081), https: false })
+        // Confluent's `idle.timeout.ms`.
+        let idle_timeout = crate::values::Span::millis(30_000);
+        Some(HttpEndpoint { port: self.port.unwrap_or(8081), https: false, idle_timeout })
     }
 
     fn validate(&self, mistakes: &mut Mistakes<'_>) {

@@ -8,6 +8,15 @@ pub struct ImageName<'a> {
     pub major: &'a str,
 }
 
+/// A server of OpenID Connect.
+pub struct LoginServer {
+    images: &'static str,
+    pub title: &'static str,
+    /// Its usual port.
+    pub port: u16,
+    pub is_keycloak: bool,
+}
+
 /// Why images are left out, and their names. `*` stands for any text. A name with `/` begins with the owner.
 const NEEDLESS: [(&str, &str); 3] = [
     (
@@ -25,6 +34,20 @@ const NEEDLESS: [(&str, &str); 3] = [
     ("a tool for the command line", "*ksqldb-cli *ksql-cli"),
 ];
 const REGISTRIES: &str = "*schema-registry karapace*";
+/// The login servers for which a stub stands in.
+const LOGINS: [LoginServer; 6] = [
+    LoginServer {
+        images: "keycloak keycloak-rhel* *-keycloak",
+        title: "Keycloak",
+        port: 8080,
+        is_keycloak: true,
+    },
+    LoginServer { images: "dex", title: "Dex", port: 5556, is_keycloak: false },
+    LoginServer { images: "oryd/hydra", title: "Hydra", port: 4444, is_keycloak: false },
+    LoginServer { images: "zitadel", title: "ZITADEL", port: 8080, is_keycloak: false },
+    LoginServer { images: "mock-oauth2-server", title: "mock-oauth2-server", port: 8080, is_keycloak: false },
+    LoginServer { images: "oidc-server-mock", title: "oidc-server-mock", port: 8080, is_keycloak: false },
+];
 /// Images that add only a language or common tools to a command.
 const RUNTIMES: &str = "alpine busybox debian ubuntu bash kcat kafkacat python pypy uv node bun deno golang ruby php perl rust \
                         elixir *jdk* *jre* eclipse-temurin amazoncorretto maven gradle dotnet/*";
@@ -68,6 +91,15 @@ impl<'a> ImageName<'a> {
     /// Whether a command for it means the same on the user's machine.
     pub fn is_runtime(&self) -> bool {
         self.is_among(RUNTIMES)
+    }
+
+    pub fn login_server(&self) -> Option<LoginServer> {
+        LOGINS.into_iter().find(|it| self.is_among(it.images))
+    }
+
+    /// Whether it loads realm files into Keycloak.
+    pub fn configures_keycloak(&self) -> bool {
+        self.is_among("keycloak-config-cli")
     }
 
     /// Whether it serves the REST API of Confluent's schema registry.

@@ -10,6 +10,7 @@
 //! - `supervision`: how it is stopped and restarted.
 //! - `traffic`: the load and `verify`.
 //! - `stubs`: the stand-ins for outside APIs.
+//! - `logins`, `tokens`: the stand-in for a login server, and the token that the load sends.
 //! - `secrets`: what stays out of the scenario.
 //! - `preparation`: what a recipe does before the run.
 //! - `cluster`, `advertised`: the brokers, and which of their addresses mislead clients.
@@ -33,6 +34,8 @@ mod readiness;
 mod supervision;
 mod traffic;
 mod stubs;
+mod logins;
+mod tokens;
 mod secrets;
 mod preparation;
 mod cluster;
@@ -94,6 +97,8 @@ struct Stack<'a> {
     members: Vec<Member>,
     /// Built-in nodes at which the load must arrive, each with its description.
     built_in_destinations: Vec<(String, Destination)>,
+    /// Those of the login servers.
+    realms: Vec<trial_secure::oidc::Realm>,
     notes: Vec<String>,
 }
 
@@ -108,8 +113,9 @@ pub fn describe(
     let place =
         Some(request.file.with_file_name(&name)).filter(|it| folder.inside(it).is_some()).unwrap_or(name);
     let beside = folder.inside(&place).unwrap_or_default();
-    let (files, members, built_in_destinations, notes) = Default::default();
-    let mut stack = Stack { options, services, folder, beside, files, members, built_in_destinations, notes };
+    let (files, members, built_in_destinations, realms, notes) = Default::default();
+    let mut stack =
+        Stack { options, services, folder, beside, files, members, built_in_destinations, realms, notes };
     for service in services {
         let member = stack.member_of(service)?;
         stack.members.push(member);

@@ -48,6 +48,13 @@ pub struct StackOptions {
     /// The service assigns the id: its place in the response, such as /id, or `body` or `location`.
     #[arg(long, value_name = "POINTER", requires = "post", help_heading = LOAD)]
     pub id_from: Option<String>,
+    /// The user whose access token the requests carry, if the stack has a login server such as Keycloak. Default: the user
+    /// of the realm file with the most roles.
+    #[arg(long, value_name = "USER", requires = "post", help_heading = LOAD)]
+    pub login: Option<String>,
+    /// The issuer of that token. A provider outside the compose file gets a stub. Default: the issuer that the service names.
+    #[arg(long, value_name = "URL", requires = "post", help_heading = LOAD)]
+    pub issuer: Option<String>,
     /// Produce records, each with an id. SAMPLES is as for `--post`.
     #[arg(long, num_args = 1..=2, value_names = ["TOPIC", "SAMPLES"], action = clap::ArgAction::Set)]
     #[arg(group = "sender", help_heading = LOAD)]

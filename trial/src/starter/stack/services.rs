@@ -79,6 +79,11 @@ impl Stack<'_> {
             }
             _ if is_unwanted => Member::absent(name, "left out: `--without`".into()),
             Some(became) if typed.is_none() => Member::absent(name, became),
+            _ if typed.is_none()
+                && let Some(stub) = self.login_server(service)? =>
+            {
+                stub
+            }
             _ if typed.is_none() && ImageName::of(base_of(service)).is_registry() => self.registry(service),
             _ => self.program_of(service, typed).unwrap_or_else(|why| {
                 let became = format!("left out: {why}. Give a command by `--run {name}=COMMAND`");

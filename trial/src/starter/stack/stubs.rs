@@ -8,7 +8,7 @@ use super::{
     traffic::{is_local, json_or_text, url_of},
 };
 
-const STUB: MemberKind = MemberKind::BuiltIn("http_stub");
+pub(super) const STUB: MemberKind = MemberKind::BuiltIn("http_stub");
 
 impl Stack<'_> {
     pub(super) fn add_stubs(&mut self) -> Result<(), String> {
@@ -19,11 +19,11 @@ impl Stack<'_> {
             let destination = Destination { fields, ..Destination::default() };
             self.built_in_destinations.push((format!("the requests to {address}"), destination));
         }
-        Ok(())
+        self.add_issuer()
     }
 
     /// Adds the stub for `HOST[:PORT][=BODY]`, unless it exists. Returns its name.
-    fn stub(&mut self, text: &str) -> Result<String, String> {
+    pub(super) fn stub(&mut self, text: &str) -> Result<String, String> {
         let (address, body) = text.split_once('=').map_or((text, None), |it| (it.0, Some(it.1)));
         let (scheme, address) = address.split_once("://").unwrap_or(("http", address));
         let mut url = url_of("--stub", &format!("{}://{address}", scheme.trim_end_matches('s')))?;
@@ -50,8 +50,8 @@ impl Stack<'_> {
             let Member { name, hosts, ports, .. } = std::mem::take(member);
             let faults = json!({ "port": port, "https": scheme == "https", "slow": { "chance": 0.01, "by": "5s" }, "fails": { "chance": 0.02 } });
             *member = Member { hosts, ports, fields: given(faults), ..Member::new(&name, STUB, became) };
-            body.into_iter().for_each(|it| member.set("body", json_or_text(it)));
         }
+        body.into_iter().for_each(|it| member.set("body", json_or_text(it)));
         Ok(member.name.clone())
     }
 }

@@ -117,8 +117,10 @@ impl Stack<'_> {
         if let [url, samples @ ..] = &options.post[..] {
             let (url, input) = (self.aim("--post", url)?, self.input(samples.first())?);
             let method = options.method.as_deref().unwrap_or("POST").to_uppercase();
-            let fields = json!({ "method": method, "url": url, "input": input, "id_from": options.id_from });
-            senders.push(("load", CLIENT, format!("{method} {url}"), given(fields)));
+            let (login, token) = self.login_for(&url)?.unzip();
+            let fields = json!({ "method": method, "url": url, "input": input, "id_from": options.id_from, "login": login });
+            let token = token.map_or(String::new(), |it| format!(" with {it}"));
+            senders.push(("load", CLIENT, format!("{method} {url}{token}"), given(fields)));
         }
         if let [topic, samples @ ..] = &options.feed[..] {
             let mut input = self.input(samples.first())?;

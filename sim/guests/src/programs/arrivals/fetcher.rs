@@ -14,6 +14,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub struct Fetcher {
     address: Ipv4Addr,
     urls: Vec<Url>,
+    /// The header with the token of the load.
+    authorization: Option<(String, String)>,
     /// One for each URL so far. An error is the last.
     pub(super) results: Vec<Result<Response, String>>,
     open: Option<OpenRequest>,
@@ -27,8 +29,8 @@ struct OpenRequest {
 }
 
 impl Fetcher {
-    pub(super) fn new(address: Ipv4Addr, urls: Vec<Url>) -> Fetcher {
-        Fetcher { address, urls, results: Vec::new(), open: None }
+    pub(super) fn new(address: Ipv4Addr, urls: Vec<Url>, authorization: Option<(String, String)>) -> Fetcher {
+        Fetcher { address, urls, authorization, results: Vec::new(), open: None }
     }
 
     pub(super) fn is_done(&self) -> bool {
@@ -74,6 +76,7 @@ impl Fetcher {
         let mut request = Request::new("GET", url);
         let headers = [("Accept", "application/json, */*"), ("Connection", "close")];
         request.headers.extend(headers.map(|(name, value)| (name.into(), value.into())));
+        request.headers.extend(self.authorization.clone());
         machine.sockets.receive(socket, &request.to_bytes());
         self.open = Some(OpenRequest { socket, since: now, parser: Parser::default(), is_closed: false });
     }

@@ -149,7 +149,9 @@ impl Reading {
         let place = instances.min_by_key(|it| !programs.guests[*it].machine.is_running());
         let place = place.ok_or_else(|| format!("no program has the host name {}", urls[0].host))?;
         let guest = &mut programs.guests[place];
-        guest.fetcher = Some(Box::new(Fetcher::new(guest.machine.sockets.address, urls)));
+        let wall = world.slots[world.index_of(guest.node)].clock.now(world.now()).wall;
+        let token = programs.services.authorization(self.entry.from.as_deref(), wall);
+        guest.fetcher = Some(Box::new(Fetcher::new(guest.machine.sockets.address, urls, token)));
         Ok(ReadingState::Fetching(place))
     }
 

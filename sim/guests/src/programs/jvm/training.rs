@@ -65,6 +65,7 @@ pub fn scenario(users: &Scenario, trainee: Trainee) -> io::Result<Scenario> {
         } })),
         (Actor::HttpClient(it), Trainee::Programs) => Some(json!({ "http_client": {
             "name": it.name, "method": it.method, "url": it.url, "input": it.input, "id_from": it.id_from, "rate": "2/s",
+            "login": it.login,
         } })),
         _ => None,
     });

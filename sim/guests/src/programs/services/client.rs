@@ -19,12 +19,13 @@ use trial_services::{
 };
 use trial_world::network::{Arrival, Segment, StreamEnd};
 
-use super::{Addresses, ServiceStep};
+use super::{Addresses, ServiceStep, TokenSource};
 
 const TIMEOUT: Span = Span::millis(10_000);
 
 pub struct LoadClient {
     pub client: Client,
+    pub(super) tokens: Option<TokenSource>,
     config: HttpClient,
     generator: Arc<Generator>,
     seed: u64,
@@ -43,11 +44,12 @@ pub struct LoadClient {
 }
 
 impl LoadClient {
-    pub fn new(
+    pub(super) fn new(
         config: &HttpClient,
         seed: u64,
         addresses: &Addresses,
         generator: Option<&Arc<Generator>>,
+        tokens: Option<TokenSource>,
     ) -> Result<LoadClient, String> {
         let Url { host, port, .. } = Url::parse(&config.url)?;
         let instances = addresses.resolve(&host).iter().map(|it| it.0).collect();
@@ -55,6 +57,7 @@ impl LoadClient {
             Client::new(instances, config.timeout.unwrap_or(TIMEOUT).nanos(), config.id_from.clone());
         Ok(LoadClient {
             client: client.ok_or_else(|| format!("there is no host {host}"))?,
+            tokens,
             config: config.clone(),
             generator: generator.ok_or("its input cannot be read")?.clone(),
             seed,
@@ -157,6 +160,7 @@ impl LoadClient {
                 request.headers.push((name.into(), value.into()));
             }
         }
+        request.headers.extend(self.tokens.as_mut().map(|it| it.header(step.clock.wall)).transpose()?);
         self.made += 1;
         self.client.enqueue(QueuedRequest { id, key: item.key, url: item.url, request });
         Ok(())

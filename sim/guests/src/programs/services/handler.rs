@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use trial_model::{time::Instant, units::NodeId};
+use trial_model::{
+    time::{Instant, Timestamp},
+    units::NodeId,
+};
 use trial_services::{
     http::{Request, Response},
     registry::Registry,
@@ -17,6 +20,9 @@ pub trait Handler: Send {
     fn draw(&mut self, _now: Instant, _is_chaos: bool) -> RequestFate {
         RequestFate { after: LATENCY, ..RequestFate::default() }
     }
+
+    /// Takes the time of its machine, before each request is handled.
+    fn set_clock(&mut self, _wall: Timestamp) {}
 
     fn handle(&mut self, now: Instant, peer: NodeId, request: &Request, fate: &RequestFate)
     -> HandledRequest;

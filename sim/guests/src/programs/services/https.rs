@@ -1,23 +1,51 @@
 //! TLS for stubs, and how programs come to trust their certificates.
 
 use std::{
+    collections::BTreeSet,
     fs,
     io::{Read, Write},
     path::Path,
+    sync::Arc,
 };
 
-use trial_model::security::{Certificate, ClientAuth};
-use trial_programs::Machine;
-use trial_scenario::file::Program;
-use trial_secure::{rustls::ServerConnection, simulated};
+use trial_programs::{Machine, Stage, TrustStores};
+use trial_scenario::{Scenario, file::Program};
+use trial_secure::{
+    rustls::{ServerConfig, ServerConnection},
+    stubs,
+};
 
-const AUTHORITY: &str = "Trial stubs";
 /// Where a program finds the certificate of the authority.
 const CA_FILE: &str = "/tmp/stubs/ca.pem";
 /// Its directory.
 pub const CA_FOLDER: &str = "/tmp/stubs";
 /// Those of OpenSSL and Go, curl, Python's requests, and Node.
 const VARIABLES: [&str; 4] = ["SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"];
+
+struct StubTrust {
+    /// The names of the files that the programs' own variables declare as trust stores.
+    declared: BTreeSet<String>,
+}
+
+impl TrustStores for StubTrust {
+    fn may_be_one(&self, name: &str) -> bool {
+        stubs::may_be_trust_store(name) || self.declared.contains(name)
+    }
+
+    fn extended(&self, name: &str, content: &[u8]) -> Option<Vec<u8>> {
+        stubs::with_authority(content, self.declared.contains(name))
+    }
+}
+
+/// Puts the authority into the trust stores that programs open, if a stub speaks HTTPS.
+pub fn extend_trust_stores(stage: &mut Stage, scenario: &Scenario) {
+    if scenario.has_https() {
+        let variables = scenario.programs().flat_map(Program::environment);
+        let paths = variables.filter(|(name, _)| VARIABLES.contains(&name.as_str())).map(|(_, path)| path);
+        let declared = paths.filter_map(|path| Some(path.rsplit('/').next()?.into())).collect();
+        stage.extend_trust_stores(Box::new(StubTrust { declared }));
+    }
+}
 
 /// Sets the variables that name the authority, unless the program has its own.
 pub fn trust_stubs(program: &mut Program) {
@@ -28,7 +56,7 @@ pub fn trust_stubs(program: &mut Program) {
 
 /// Writes the authority's file on a machine that has just started. Fails with the end of a sentence.
 pub fn write_authority(machine: &Machine) -> Result<(), String> {
-    let (path, pem) = (machine.real_path(Path::new(CA_FILE)), simulated::truststore(&[AUTHORITY.into()])?);
+    let (path, pem) = (machine.real_path(Path::new(CA_FILE)), stubs::authority_pem());
     fs::create_dir_all(machine.real_path(Path::new(CA_FOLDER))).ok();
     // An earlier process may have left a link there.
     fs::remove_file(&path).ok();
@@ -40,10 +68,16 @@ pub fn write_authority(machine: &Machine) -> Result<(), String> {
 pub struct TlsSession(ServerConnection);
 
 impl TlsSession {
-    pub fn new(hosts: &[String]) -> Result<TlsSession, String> {
-        let (subject, issuer) = ("stub".into(), AUTHORITY.into());
-        let own = Certificate { subject, issuer, valid_from: None, expires: None, issuer_expires: None };
-        simulated::session(&own, hosts, ClientAuth::None).map(TlsSession)
+    /// The settings for all sessions of a server. A published port makes it `localhost`, too.
+    pub fn config(mut hosts: Vec<String>) -> Result<Arc<ServerConfig>, String> {
+        hosts.extend(["localhost", "127.0.0.1"].map(String::from));
+        stubs::server_config(&hosts)
+    }
+
+    pub fn new(config: &Arc<ServerConfig>) -> Result<TlsSession, String> {
+        let mut session = ServerConnection::new(config.clone()).map_err(|error| error.to_string())?;
+        session.set_buffer_limit(None);
+        Ok(TlsSession(session))
     }
 
     /// The plain text that these bytes complete.

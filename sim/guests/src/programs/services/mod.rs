@@ -12,14 +12,14 @@ mod handler;
 mod stub;
 mod registry;
 
-use std::ops::Range;
+use std::{ops::Range, path::PathBuf};
 
 use trial_model::{
     command::NodeCommand,
     event::HaltReason,
     machine::{DisconnectReason, Effects, Input, Outgoing},
     printable::printable,
-    time::{Instant, Now},
+    time::{Instant, Now, Timestamp},
     units::NodeId,
 };
 use trial_scenario::{Scenario, file::Actor, values::Span};
@@ -36,11 +36,17 @@ use self::{
     server::HttpServer,
 };
 use super::addresses::Addresses;
-use crate::{ProgramOutcome, inputs::Inputs};
+use crate::{
+    ProgramOutcome,
+    inputs::Inputs,
+    logins::{self, TokenSource},
+};
 
 pub struct Services {
     all: Vec<Service>,
     pub chaos: Span,
+    /// The realm files of the stubs.
+    files: Vec<PathBuf>,
 }
 
 struct Service {
@@ -81,18 +87,24 @@ impl Services {
             let actor = &scenario.workload[client.actor];
             let server = |handler: Box<dyn Handler>| {
                 let endpoint = actor.endpoint().expect("an HTTP server has an endpoint");
-                let certified = endpoint.https.then(|| scenario.host_names(&client));
-                ServiceRole::Server(Box::new(HttpServer::new(endpoint.port, certified, handler)))
+                let tls = endpoint.https.then(|| https::TlsSession::config(scenario.host_names(&client)));
+                tls.transpose()
+                    .map(|tls| ServiceRole::Server(Box::new(HttpServer::new(endpoint, tls, handler))))
             };
             let role = match actor {
                 Actor::HttpClient(it) => {
-                    let load = LoadClient::new(it, seed, addresses, inputs.of(client.actor));
+                    let load = TokenSource::of(scenario, it, seed).and_then(|tokens| {
+                        LoadClient::new(it, seed, addresses, inputs.of(client.actor), tokens)
+                    });
                     ServiceRole::Client(Box::new(
                         load.map_err(|why| format!("{} cannot send: {why}", it.name))?,
                     ))
                 }
-                Actor::HttpStub(it) => server(Box::new(stub::FaultyStub::new(it, seed))),
-                Actor::SchemaRegistry(_) => server(Box::new(inputs.registry.clone())),
+                Actor::HttpStub(it) => {
+                    let provider = logins::provider(scenario, it, seed, &it.name)?;
+                    server(Box::new(stub::FaultyStub::new(it, seed, provider)))?
+                }
+                Actor::SchemaRegistry(_) => server(Box::new(inputs.registry.clone()))?,
                 other => {
                     assert!(!other.is_service(), "`{}` needs a state machine", other.key());
                     continue;
@@ -100,7 +112,8 @@ impl Services {
             };
             all.push(Service { node: client.id, name: client.name, role, unread: Vec::new() });
         }
-        Ok(Services { all, chaos: scenario.phases.chaos })
+        let files = scenario.oidc_providers().flat_map(|(_, it)| &it.realms).map(PathBuf::from).collect();
+        Ok(Services { all, chaos: scenario.phases.chaos, files })
     }
 
     pub fn reseed(&mut self, seed: u64) {
@@ -129,6 +142,15 @@ impl Services {
     /// The `http_client` on this node.
     pub fn load(&mut self, node: NodeId) -> Option<&mut LoadClient> {
         if let ServiceRole::Client(load) = &mut self.of(node)?.role { Some(load) } else { None }
+    }
+
+    /// The header with the token of the `http_client` with this name, or of the first that has a login.
+    pub fn authorization(&mut self, name: Option<&str>, now: Timestamp) -> Option<(String, String)> {
+        let mut named = self.all.iter_mut().filter(|it| name.is_none_or(|name| it.name == name));
+        named.find_map(|it| match &mut it.role {
+            ServiceRole::Client(load) => load.tokens.as_mut()?.header(now).ok(),
+            ServiceRole::Server(_) => None,
+        })
     }
 
     /// The requests that took effect at a server.
@@ -196,7 +218,7 @@ impl Services {
             (Segment::WantsAck(sent), _) => network.send_segment(now, node, peer, end, Segment::Ack(*sent)),
             (Segment::Knock { to, .. }, StreamEnd::Server(connection)) => {
                 if let ServiceRole::Server(server) = &mut service.role
-                    && server.accept(connection, *to)
+                    && server.accept(now, connection, *to)
                 {
                     network.send_segment(now, node, peer, end, Segment::Opened);
                 } else {
@@ -219,6 +241,7 @@ impl Services {
 
     /// Adds a line for each service to the report, and what went wrong.
     pub fn report(&self, outcome: &mut ProgramOutcome) {
+        outcome.files_read.extend(self.files.iter().cloned());
         for Service { name, role, .. } in &self.all {
             let lines = match role {
                 ServiceRole::Client(it) => {

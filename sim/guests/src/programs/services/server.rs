@@ -1,6 +1,10 @@
 //! The connections of a built-in HTTP server. Each has one request in progress at a time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use trial_model::{
     event::Event,
@@ -8,7 +12,8 @@ use trial_model::{
     printable::printable,
     time::Instant,
 };
-use trial_scenario::words::grouped;
+use trial_scenario::{words::grouped, workload::HttpEndpoint};
+use trial_secure::rustls::ServerConfig;
 use trial_services::http::{CONTINUE, Parser, Request, Response};
 use trial_world::network::{Arrival, Segment, StreamEnd, client_of};
 
@@ -20,19 +25,22 @@ use super::{
 
 /// So many different troubles of a server are reported.
 const MOST_TROUBLES: usize = 4;
+/// How long a first request, or the rest of one, is awaited at least. That is the default of Node and nginx.
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub struct HttpServer {
     pub handler: Box<dyn Handler>,
     pub busy_until: Instant,
-    port: u16,
-    /// The names in its certificate, with HTTPS.
-    certified: Option<Vec<String>>,
+    endpoint: HttpEndpoint,
+    tls: Option<Arc<ServerConfig>>,
     connections: BTreeMap<ConnectionId, ServerConnection>,
     /// By the time of their next step. They go on when their client has gone.
     in_progress: BTreeMap<(Instant, ConnectionId), (Request, Progress)>,
     /// The target and the body of each request so far, hashed.
     seen: BTreeSet<[u8; 32]>,
     requests: u64,
+    /// How many connections it has closed because they were idle.
+    closed_idle: u64,
     troubles: Vec<String>,
 }
 
@@ -40,7 +48,8 @@ pub struct HttpServer {
 struct ServerConnection {
     tls: Option<TlsSession>,
     parser: Parser,
-    is_busy: bool,
+    /// When it is closed, unless bytes arrive. `None` while a request is in progress.
+    closes_at: Option<Instant>,
     /// Whether the client sends no more.
     is_finished: bool,
 }
@@ -57,34 +66,41 @@ pub fn requests(count: u64) -> String {
 }
 
 impl HttpServer {
-    pub fn new(port: u16, certified: Option<Vec<String>>, handler: Box<dyn Handler>) -> HttpServer {
+    pub fn new(
+        endpoint: HttpEndpoint,
+        tls: Option<Arc<ServerConfig>>,
+        handler: Box<dyn Handler>,
+    ) -> HttpServer {
         let (connections, in_progress, seen, troubles) = Default::default();
         HttpServer {
             handler,
             busy_until: Instant::ZERO,
-            port,
-            certified,
+            endpoint,
+            tls,
             connections,
             in_progress,
             seen,
             requests: 0,
+            closed_idle: 0,
             troubles,
         }
     }
 
     /// Returns whether it takes a connection to this port.
-    pub fn accept(&mut self, connection: ConnectionId, port: u16) -> bool {
-        let protocol = if self.certified.is_some() { "HTTPS" } else { "plain HTTP" };
-        let tls = match port == self.port {
-            true => self.certified.as_deref().map(TlsSession::new).transpose(),
+    pub fn accept(&mut self, now: Instant, connection: ConnectionId, port: u16) -> bool {
+        let protocol = if self.tls.is_some() { "HTTPS" } else { "plain HTTP" };
+        let tls = match port == self.endpoint.port {
+            true => self.tls.as_ref().map(TlsSession::new).transpose(),
             false => Err(format!(
                 "refused a connection to port {port}: it speaks {protocol} on port {}",
-                self.port
+                self.endpoint.port
             )),
         };
         match tls {
             Ok(tls) => {
-                drop(self.connections.insert(connection, ServerConnection { tls, ..Default::default() }))
+                let closes_at = Some(now + self.read_timeout());
+                self.connections
+                    .insert(connection, ServerConnection { tls, closes_at, ..Default::default() });
             }
             Err(why) => self.note(why),
         }
@@ -97,7 +113,8 @@ impl HttpServer {
     }
 
     pub fn deadline(&self) -> Option<Instant> {
-        self.in_progress.keys().next().map(|it| it.0)
+        let closings = self.connections.values().filter_map(|it| it.closes_at);
+        closings.chain(self.in_progress.keys().next().map(|it| it.0)).min()
     }
 
     pub fn step(&mut self, unread: Vec<Arrival>, step: &mut ServiceStep<'_>) {
@@ -119,17 +136,35 @@ impl HttpServer {
                 }
             }
         }
+        let idle = self.connections.iter().filter(|(_, it)| it.closes_at.is_some_and(|at| at <= step.now));
+        for id in Vec::from_iter(idle.map(|(id, _)| *id)) {
+            self.closed_idle += 1;
+            self.close(id, step);
+        }
     }
 
     /// Its totals, and its troubles.
     pub fn lines(&self) -> Vec<String> {
-        let totals = self.handler.totals();
-        let advice = self.handler.advice().filter(|_| self.certified.is_none() && !self.troubles.is_empty());
+        let mut totals = self.handler.totals();
+        if self.closed_idle > 0 {
+            let (count, plural) = (grouped(self.closed_idle), if self.closed_idle == 1 { "" } else { "s" });
+            totals +=
+                &format!("; closed {count} idle connection{plural} (timeout {})", self.endpoint.idle_timeout);
+        }
+        let advice = self.handler.advice().filter(|_| self.tls.is_none() && !self.troubles.is_empty());
         [requests(self.requests) + &totals].into_iter().chain(self.troubles.clone()).chain(advice).collect()
     }
 
+    fn read_timeout(&self) -> Duration {
+        READ_TIMEOUT.max(self.endpoint.idle_timeout.0)
+    }
+
     fn receive(&mut self, id: ConnectionId, bytes: &[u8], step: &mut ServiceStep<'_>) {
-        let Some(ServerConnection { tls, parser, .. }) = self.connections.get_mut(&id) else { return };
+        let patience = self.read_timeout();
+        let Some(ServerConnection { tls, parser, closes_at, .. }) = self.connections.get_mut(&id) else {
+            return;
+        };
+        *closes_at = closes_at.map(|_| step.now + patience);
         match tls.as_mut().map(|it| it.decrypt(bytes)) {
             None => parser.push(bytes),
             Some(Ok(plain)) => {
@@ -144,10 +179,12 @@ impl HttpServer {
     }
 
     fn read(&mut self, id: ConnectionId, step: &mut ServiceStep<'_>) {
-        let Some(connection) = self.connections.get_mut(&id).filter(|it| !it.is_busy) else { return };
+        let Some(connection) = self.connections.get_mut(&id).filter(|it| it.closes_at.is_some()) else {
+            return;
+        };
         match connection.parser.request() {
             Ok(Some(request)) => {
-                connection.is_busy = true;
+                connection.closes_at = None;
                 self.begin(id, request, step);
             }
             Ok(None) if connection.is_finished => self.close(id, step),
@@ -173,6 +210,7 @@ impl HttpServer {
     }
 
     fn handle(&mut self, id: ConnectionId, request: Request, fate: &RequestFate, step: &mut ServiceStep<'_>) {
+        self.handler.set_clock(step.clock.wall);
         let HandledRequest { response, details, troubles } =
             self.handler.handle(step.now, client_of(id), &request, fate);
         troubles.into_iter().for_each(|it| self.note(it));
@@ -189,7 +227,7 @@ impl HttpServer {
         step: &mut ServiceStep<'_>,
     ) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
-        connection.is_busy = false;
+        connection.closes_at = Some(step.now + self.endpoint.idle_timeout.0);
         let Some(response) = response else {
             self.connections.remove(&id);
             return step.network.abort(step.now, step.node, client_of(id), StreamEnd::Server(id));

@@ -1,15 +1,22 @@
-//! The latency and the faults of an `http_stub`, drawn from the seed. `routes` decides its responses.
+//! The latency and the faults of an `http_stub`, drawn from the seed. `routes` decides its responses, or else its
+//! provider of tokens.
 
 mod routes;
 
 use std::{collections::BTreeMap, time::Duration};
 
-use trial_model::{printable::printable, rng::Rng, time::Instant, units::NodeId};
+use trial_model::{
+    printable::printable,
+    rng::Rng,
+    time::{Instant, Timestamp},
+    units::NodeId,
+};
 use trial_scenario::{
     values::{Chance, Span, Spread},
     words::grouped,
     workload::http_stub::{HttpStub, StubMoment, StubRoute},
 };
+use trial_secure::oidc::{Provider, ProviderAnswer};
 use trial_services::{
     client::excerpt,
     http::{Request, Response},
@@ -21,6 +28,8 @@ use super::handler::{HandledRequest, Handler, LATENCY, RequestFate, ServedReques
 
 pub struct FaultyStub {
     stub: Stub,
+    provider: Option<Provider>,
+    wall: Timestamp,
     config: HttpStub,
     rng: Rng,
     handled: BTreeMap<Handling, u64>,
@@ -35,9 +44,10 @@ pub struct FaultyStub {
 }
 
 impl FaultyStub {
-    pub fn new(config: &HttpStub, seed: u64) -> FaultyStub {
+    pub fn new(config: &HttpStub, seed: u64, provider: Option<Provider>) -> FaultyStub {
         let (status, body) = (config.status, config.body.clone());
-        let has_default = config.routes.is_empty() || status.is_some() || body.is_some();
+        let has_default =
+            config.routes.is_empty() && provider.is_none() || status.is_some() || body.is_some();
         let default =
             has_default.then(|| StubRoute { path: "*".into(), status, body, ..StubRoute::default() });
         let routes = config.routes.iter().cloned().chain(default).map(|it| Route {
@@ -51,6 +61,8 @@ impl FaultyStub {
         let header = config.idempotency_header.as_deref().unwrap_or("Idempotency-Key");
         FaultyStub {
             stub: Stub::new(routes.collect(), header.into()),
+            provider,
+            wall: Timestamp(0),
             config: config.clone(),
             rng: rng_of(config, seed),
             handled: BTreeMap::new(),
@@ -65,6 +77,13 @@ impl FaultyStub {
     fn failure(&self) -> Option<Response> {
         let fails = self.config.fails.filter(|it| !it.reset)?;
         Some(error(fails.status.unwrap_or(500), "a simulated failure"))
+    }
+
+    /// The provider's answer, unless one of `routes` is for the request.
+    fn ask_provider(&mut self, request: &Request) -> Option<ProviderAnswer> {
+        let provider = self.provider.as_mut()?;
+        let is_routed = self.stub.route_of(request).is_some_and(|nth| nth < self.config.routes.len());
+        if is_routed { None } else { provider.handle(request, self.wall) }
     }
 
     fn duration(&mut self, it: Spread) -> Duration {
@@ -108,6 +127,10 @@ impl Handler for FaultyStub {
         fate
     }
 
+    fn set_clock(&mut self, wall: Timestamp) {
+        self.wall = wall;
+    }
+
     fn handle(
         &mut self,
         now: Instant,
@@ -116,6 +139,16 @@ impl Handler for FaultyStub {
         fate: &RequestFate,
     ) -> HandledRequest {
         let (mut response, mut handling) = (self.failure(), Handling::NoEffect);
+        if !fate.is_lost
+            && let Some(ProviderAnswer { response: own, details, troubles }) = self.ask_provider(request)
+        {
+            let details = Vec::from_iter([details].into_iter().chain(fate.faults.clone())).join(", ");
+            return HandledRequest {
+                response: if fate.fails { response } else { Some(own) },
+                details,
+                troubles,
+            };
+        }
         if !fate.is_lost {
             let new = ServedRequest {
                 at: now.0,
@@ -134,7 +167,9 @@ impl Handler for FaultyStub {
         }
         self.unreadable = self.unreadable.take().or_else(|| request.unreadable_coding().map(String::from));
         *self.handled.entry(handling).or_default() += 1;
-        let body = (!request.body.is_empty()).then(|| format!("body {}", excerpt(&request.body)));
+        // The requests to a provider have passwords.
+        let is_shown = !request.body.is_empty() && self.provider.is_none();
+        let body = is_shown.then(|| format!("body {}", excerpt(&request.body)));
         let details = [words(handling).into()].into_iter().chain(fate.faults.clone()).chain(body);
         HandledRequest { response, details: Vec::from_iter(details).join(", "), troubles: Vec::new() }
     }
@@ -142,7 +177,12 @@ impl Handler for FaultyStub {
     fn totals(&self) -> String {
         let handled =
             self.handled.iter().filter(|it| *it.0 != Handling::NoEffect).map(|it| (*it.1, words(*it.0)));
-        let all = handled.chain([(self.delayed, "delayed by `slow`"), (self.failed, "hit by `fails`")]);
+        let issued = self.provider.as_ref().map_or(0, |it| it.issued);
+        let all = handled.chain([
+            (issued, "got a token"),
+            (self.delayed, "delayed by `slow`"),
+            (self.failed, "hit by `fails`"),
+        ]);
         let all = all.filter(|it| it.0 > 0).map(|(count, what)| format!(", {} {what}", grouped(count)));
         let unreadable =
             self.unreadable.iter().map(|it| format!("; cannot decode a body in {:.40}", printable(it)));

@@ -57,9 +57,14 @@ impl Stub {
         Stub { served: Vec::new(), routes, idempotency_header, keys: BTreeMap::new(), requests: 0 }
     }
 
+    /// The index of the route that applies.
+    pub fn route_of(&self, request: &Request) -> Option<usize> {
+        self.routes.iter().position(|it| it.matches(request))
+    }
+
     pub fn handle(&mut self, new: ServedRequest, responds_at: u64) -> (Response, Handling) {
         let request = &new.request;
-        let Some(route) = self.routes.iter().find(|it| it.matches(request)) else {
+        let Some(route) = self.route_of(request).map(|nth| &self.routes[nth]) else {
             return (error(404, "the stub has no such route"), Handling::NoRoute);
         };
         self.requests += 1;
@@ -128,8 +133,14 @@ pub fn error(status: u16, message: &str) -> Response {
     Response::new(status, "application/json", json!({ "error": { "message": message } }).to_string())
 }
 
+/// A form, as Stripe's and Twilio's SDKs send it, is an object of texts. A repeated field has a list.
 fn json_of(request: &Request) -> Option<Value> {
-    serde_json::from_slice(&request.body).ok()
+    serde_json::from_slice(&request.body).ok().or_else(|| {
+        let mut fields: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        request.form()?.into_iter().for_each(|(name, value)| fields.entry(name).or_default().push(value));
+        let value_of = |all: Vec<String>| if let [only] = &all[..] { json!(only) } else { json!(all) };
+        Some(fields.into_iter().map(|(name, all)| (name, value_of(all))).collect())
+    })
 }
 
 /// Replaces `{seq}` in strings, and each string `{/field}` by that field of the request.
