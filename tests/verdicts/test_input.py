@@ -77,6 +77,7 @@ MISTAKES: dict[str, tuple[str, dict[str, object]]] = {
     "the id cannot be told from the digits": ("", {"value": "{key}{id}"}),
     "remove the #": ("", {"value": {"id": "{#uuid}"}}),
     "`value` and `samples` exclude": ("", {"value": "{id}", "samples": "s"}),
+    "`schema_header` needs a producer with a schema": ("", {**AVRO, "schema_header": True}),
     "there is no registry": ("", {"avro": "order.avsc"}),
     '"OLD", expected one of NEW, PAID': ("", {**AVRO, "value": {"id": 1, "state": "{choice:NEW|OLD|PAID}"}}),
     "s:2: the value does not fit order.avsc: /x is unknown": ('{"id":1}\n{"id":1,"x":1}', {**AVRO, "samples": "s"}),
@@ -146,3 +147,14 @@ def test_ids_are_found_in_each_encoding(shop: Shop) -> None:
     assert shop.trial("run").count("all 3 ") == len(feeds)
     shop.scenario(*feeds[2:4], REGISTRY, app, verify={"arrives": [{**it, "id": "/id"} for it in rules[2:4]]})
     assert "PASS" in shop.trial("run")
+
+
+def test_a_schema_may_be_named_in_a_header(shop: Shop) -> None:
+    inputs = [{"avro": "order.avsc"}, {"protobuf": "order.proto", "subject": ":.shop:proto"}]
+    feeds = [producer({**it, "schema_header": True}, f"feed{nth}", records=3) for nth, it in enumerate(inputs)]
+    rules = [{"from": f"feed{nth}", "topic": "copies", "id": "/id"} for nth in range(len(feeds))]
+    shop.write({"copying.py": (Path(__file__).parent / "programs/copying.py").read_text()})
+    app = {"program": {"name": "app", "run": ["python", "copying.py"]}}
+    shop.scenario(*feeds, REGISTRY, app, verify={"arrives": rules})
+    assert "as Avro with schema GUID" in shop.trial("check")
+    assert shop.trial("run").count("all 3 ") == len(feeds)

@@ -78,8 +78,9 @@ def test_confluents_deserializers_read_all_formats(tmp_path: Path) -> None:
         "first": {"protobuf": "sales/order.proto", "subject": "proto"},
         "nested": {"protobuf": "sales/order.proto", "subject": "proto", "message": "Order", "value": order},
     }
+    inputs |= {f"{name}-header": inputs[name] | {"schema_header": True} for name in ("json", "first")}
     feeds = [producer({**it, "key": name}, name, records=2 if name == "nested" else 1) for name, it in inputs.items()]
-    shop.scenario(*feeds, REGISTRY, verify={"run": [sys.executable, "read.py", "5"]})
+    shop.scenario(*feeds, REGISTRY, verify={"run": [sys.executable, "read.py", "7"]})
     shop.trial("run")
     read = shop.written("read.jsonl")
     assert {kind: value for kind, value, _ in read} == {
@@ -87,6 +88,8 @@ def test_confluents_deserializers_read_all_formats(tmp_path: Path) -> None:
         "json": {"id": 711000001},
         "first": {"id": 712000001},
         "nested": {**order, "orderId": "A-713000002"},
+        "json-header": {"id": 714000001},
+        "first-header": {"id": 715000001},
     }
     one, other = (bytes.fromhex(raw) for kind, _, raw in read if kind == "nested")
     assert one[5:8] == bytes([4, 2, 2]), "the second message in the second one"

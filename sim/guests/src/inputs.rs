@@ -12,7 +12,7 @@ use trial_scenario::{
 };
 use trial_services::{
     ids,
-    input::{Framing, Generator, InputError, InputSpec, SchemaFile},
+    input::{Framing, Generator, InputError, InputSpec, SchemaFile, VALUE_SCHEMA_HEADER},
     registry::{Format, Registry},
 };
 use trial_world::{World, clock::EPOCH};
@@ -71,6 +71,7 @@ impl Inputs {
                     path,
                     message: it.message.as_deref(),
                     framing,
+                    in_header: it.schema_header,
                 }),
                 target,
                 is_http,
@@ -126,11 +127,12 @@ fn filled(
     let id =
         ids::id(sender, record.tag.0 + 1).ok_or_else(|| format!("a client has only {} ids", ids::MOST))?;
     let item = input.item(seed, id, EPOCH.0 + now.since(Instant::ZERO).as_millis() as i64)?;
+    let schema = input.schema_header().map(|it| (VALUE_SCHEMA_HEADER.into(), it.to_vec().into()));
     Ok(NewRecord {
         tag: RecordTag(id),
         key: item.key.map(Into::into),
         value: Some(item.value.into()),
-        headers: item.headers.into_iter().map(|(name, value)| (name, value.into())).collect(),
+        headers: item.headers.into_iter().map(|(name, value)| (name, value.into())).chain(schema).collect(),
         ..record
     })
 }

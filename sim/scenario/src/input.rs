@@ -51,6 +51,9 @@ pub struct Input {
     /// Sends this schema id and registers nothing, for a registry that is one of your programs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema_id: Option<u32>,
+    /// Names the schema in the record's header `__value_schema_id`, and not before the value: by its GUID, or by `schema_id`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub schema_header: bool,
     /// Sends Avro or Protobuf without Confluent's wire format, as an HTTP client does by default.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub plain: bool,

@@ -1,4 +1,4 @@
-"""Copies the values of `orders` to `copies`."""
+"""Copies the values and headers of `orders` to `copies`."""
 
 from confluent_kafka import Consumer, Producer
 
@@ -9,5 +9,5 @@ consumer.subscribe(["orders"])
 while True:
     record = consumer.poll(1)
     if record is not None and not record.error():
-        producer.produce("copies", record.value())
+        producer.produce("copies", record.value(), headers=record.headers())
         producer.flush()

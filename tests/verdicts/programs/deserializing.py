@@ -26,6 +26,7 @@ consumer.assign([TopicPartition("orders", 0, 0)])
 with Path("read.jsonl").open("w") as out:
     for record in consumer.consume(int(sys.argv[1]), 20):
         kind = record.key().decode()
-        value = deserializers[kind](record.value(), SerializationContext("orders", MessageField.VALUE))
+        context = SerializationContext("orders", MessageField.VALUE, record.headers())
+        value = deserializers[kind.removesuffix("-header")](record.value(), context)
         value = value if isinstance(value, dict) else as_dict(value)
         print(json.dumps([kind, value, record.value().hex()], default=str), file=out)

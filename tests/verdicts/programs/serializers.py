@@ -7,14 +7,20 @@ import json
 import sys
 from typing import Any
 
-from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, SchemaRegistryError
+from confluent_kafka.schema_registry import (
+    Schema,
+    SchemaReference,
+    SchemaRegistryClient,
+    SchemaRegistryError,
+    header_schema_id_serializer,
+)
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.api.metric_pb2 import MetricDescriptor
 
-ORDER = {"item": {"name": "tea"}}
+ORDER = {"item": {"name": "green tea"}}
 LOOKUP = {"auto.register.schemas": False}
 
 
@@ -23,9 +29,11 @@ def client() -> Any:
 
 
 def round_trip(topic: str, serializer: Any, deserializer: Any, value: object) -> None:
-    context = SerializationContext(topic, MessageField.VALUE)
-    for config in [{}, LOOKUP, LOOKUP | {"use.latest.version": True}]:
+    in_header = {"schema.id.serializer": header_schema_id_serializer}
+    for config in [{}, LOOKUP, LOOKUP | {"use.latest.version": True}, in_header]:
+        context = SerializationContext(topic, MessageField.VALUE, [])
         assert deserializer(serializer(config)(value, context), context) == value
+        assert bool(context.headers) == (config is in_header)
     print(topic, "ok")
 
 

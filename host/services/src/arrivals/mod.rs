@@ -22,7 +22,7 @@ pub use self::{
     index::{InputIndex, unassigned_id},
     matching::{Arrival, Comparison, CountedRow, Ending, Search},
     pages::sign_of_pages,
-    rows::{Row, excerpt},
+    rows::{RecordContent, Row, excerpt},
     rules::{Breach, Rule, Rules},
 };
 use crate::client::Outcome;

@@ -9,7 +9,10 @@ use crate::{
     coding,
     http::Request,
     ids,
-    input::{decode, find_ids, has_binary_base64, ids_in_base64, ids_in_binary, is_binary},
+    input::{
+        KEY_SCHEMA_HEADER, Payload, VALUE_SCHEMA_HEADER, decode, find_ids, has_binary_base64, ids_in_base64,
+        ids_in_binary, is_binary,
+    },
     registry::Registry,
 };
 
@@ -43,6 +46,17 @@ pub struct Row {
     pub head: usize,
     /// Its elements, if it is a batch.
     pub parts: Vec<Row>,
+}
+
+/// What a program has produced.
+#[derive(Default)]
+pub struct RecordContent<'a> {
+    pub topic: &'a str,
+    pub key: Option<&'a [u8]>,
+    /// `None` for a tombstone.
+    pub value: Option<&'a [u8]>,
+    /// Those that have a value.
+    pub headers: Vec<(&'a [u8], &'a [u8])>,
 }
 
 impl Row {
@@ -92,17 +106,49 @@ impl Row {
             .collect()
     }
 
-    /// A record. Its key and headers are `metadata`, whose ids count only if the value has none.
-    pub fn of_record(value: &[u8], metadata: &[&[u8]], registry: &Registry) -> Row {
-        let unpacked = coding::unpacked(value);
-        let value = unpacked.as_deref().unwrap_or(value);
-        let json = decode(value, registry);
+    /// A record. The ids in its key and its headers count only if the value has none.
+    pub fn of_record(record: &RecordContent<'_>, registry: &Registry) -> Row {
+        let header = |name: &str| record.headers.iter().rfind(|it| it.0 == name.as_bytes()).map(|it| it.1);
+        let subjects = ["key", "value"].map(|part| format!("{}-{part}", record.topic));
+        let key = record.key.map(|bytes| Payload {
+            bytes,
+            schema_header: header(KEY_SCHEMA_HEADER),
+            subject: Some(&subjects[0]),
+        });
+        // The bytes of a GUID may look like an id.
+        let others = record
+            .headers
+            .iter()
+            .filter(|it| ![KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER].map(str::as_bytes).contains(&it.0));
+        let metadata: Vec<Payload> = key.into_iter().chain(others.map(|it| it.1.into())).collect();
+        match record.value {
+            Some(bytes) => {
+                let value = Payload {
+                    bytes,
+                    schema_header: header(VALUE_SCHEMA_HEADER),
+                    subject: Some(&subjects[1]),
+                };
+                Row::of_payload(value, &metadata, registry)
+            }
+            None => Row {
+                is_tombstone: true,
+                parts: Vec::new(),
+                ..Row::of_payload(key.unwrap_or_default(), &metadata, registry)
+            },
+        }
+    }
+
+    fn of_payload(payload: Payload<'_>, metadata: &[Payload<'_>], registry: &Registry) -> Row {
+        let unpacked = coding::unpacked(payload.bytes);
+        let value = unpacked.as_deref().unwrap_or(payload.bytes);
+        let payload = Payload { bytes: value, ..payload };
+        let json = decode(payload, registry);
         let text =
             json.as_ref().map_or_else(|| String::from_utf8_lossy(value).into_owned(), Value::to_string);
         let mut row = Row { is_binary: json.is_none() && is_binary(value), text, json, ..Row::default() };
-        for part in [value].iter().chain(metadata) {
+        for part in [payload].iter().chain(metadata) {
             if row.ids.is_empty() || row.is_guessed {
-                let found = find_ids(part, registry);
+                let found = find_ids(*part, registry);
                 row.is_guessed |= found.guessed && !found.ids.is_empty();
                 row.ids.extend(found.ids);
             }
@@ -111,11 +157,6 @@ impl Row {
             row.encoded_ids = ids_in_binary(value);
         }
         row.with_parts(Some(value)).with_base64()
-    }
-
-    /// A record without a value.
-    pub fn of_tombstone(key: &[u8], metadata: &[&[u8]], registry: &Registry) -> Row {
-        Row { is_tombstone: true, parts: Vec::new(), ..Row::of_record(key, metadata, registry) }
     }
 
     /// Looks into base64, if the row has no plain id.
@@ -177,7 +218,11 @@ impl Row {
     pub fn of_request(request: &Request, registry: &Registry) -> Row {
         let Request { method, target, headers, body } = request;
         let metadata = [target].into_iter().chain(headers.iter().map(|it| &it.1));
-        let row = Row::of_record(body, &metadata.map(String::as_bytes).collect::<Vec<_>>(), registry);
+        let row = Row::of_payload(
+            body[..].into(),
+            &Vec::from_iter(metadata.map(|it| it.as_bytes().into())),
+            registry,
+        );
         Row {
             text: format!("{method} {target} {}", row.text).trim_end().into(),
             head: method.len() + target.len() + 2,

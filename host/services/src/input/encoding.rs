@@ -1,4 +1,4 @@
-//! Encodes JSON by a schema, plain or in Confluent's wire format: a zero, the schema's id, and the value.
+//! Encodes JSON by a schema, plain or in Confluent's wire format.
 
 use std::{
     collections::BTreeSet,
@@ -9,7 +9,7 @@ use prost_reflect::MessageDescriptor;
 use serde_json::Value;
 
 use super::{InputError, at, avro, protobuf, samples};
-use crate::registry::{Format, Registry, Schema, guarded};
+use crate::registry::{Format, Registry, Schema, SchemaId, Version, avro_with_defaults, guarded};
 
 /// The schema of an input.
 pub struct SchemaFile<'a> {
@@ -21,6 +21,8 @@ pub struct SchemaFile<'a> {
     pub message: Option<&'a str>,
     /// What stands before each value.
     pub framing: Framing,
+    /// Whether that goes into a header instead. A registered schema is then named by its GUID.
+    pub in_header: bool,
 }
 
 /// What stands before an encoded value.
@@ -42,6 +44,7 @@ enum Codec {
 pub(super) struct Encoding {
     codec: Codec,
     prefix: Vec<u8>,
+    pub header: Option<Vec<u8>>,
     path: String,
     pub description: String,
 }
@@ -66,37 +69,42 @@ impl Encoding {
         let mut schema = Schema::new(it.format, text.clone());
         let codec = match it.format {
             Format::Json => json().map(|_| Codec::Json)?,
-            Format::Avro => {
-                json()?;
-                let parsed = guarded(|| apache_avro::Schema::parse_str(&text).map_err(|it| it.to_string()));
-                Codec::Avro(parsed.map_err(in_file)?.into())
-            }
+            Format::Avro => Codec::Avro(avro_with_defaults(&text).map_err(in_file)?.into()),
             Format::Protobuf => {
                 let compiled = guarded(|| protobuf::Compiled::new(folder, it.path)).map_err(&wrong)?;
                 files.extend(compiled.paths());
-                if matches!(it.framing, Framing::Subject(_)) {
-                    schema.references = compiled.register_imports(registry).map_err(in_file)?;
+                if let Framing::Subject(subject) = &it.framing {
+                    schema.references = compiled.register_imports(subject, registry).map_err(in_file)?;
                 }
                 let message = compiled.message(it.message).map_err(at("message"))?;
                 name = format!("{name} {}", message.full_name());
                 Codec::Protobuf(message)
             }
         };
-        let (id, description) = match &it.framing {
+        let (id, mut description) = match &it.framing {
             Framing::Plain => (None, format!("as plain {name}")),
-            Framing::Id(id) => (Some(*id), format!("as {name} with schema id {id}")),
+            Framing::Id(id) => (Some(SchemaId::Number(*id)), format!("as {name} with schema id {id}")),
             Framing::Subject(subject) => {
-                let id = registry.register(subject, schema);
-                let id =
-                    id.map_err(|error| in_file(format!("the registry rejects it for {subject}: {error}")))?;
-                (Some(id), format!("as {name} with schema id {id} of {subject}"))
+                let rejected = |error| in_file(format!("the registry rejects it for {subject}: {error}"));
+                let Version { id, guid, .. } = registry.register(subject, schema).map_err(rejected)?;
+                match it.in_header {
+                    true => (
+                        Some(SchemaId::Guid(guid)),
+                        format!("as {name} with schema GUID {guid} of {subject}"),
+                    ),
+                    false => {
+                        (Some(SchemaId::Number(id)), format!("as {name} with schema id {id} of {subject}"))
+                    }
+                }
             }
         };
-        let mut prefix = id.map_or(Vec::new(), |id| [&[0][..], &id.to_be_bytes()].concat());
+        let mut prefix = id.map(SchemaId::to_bytes).unwrap_or_default();
         if let (Some(_), Codec::Protobuf(message)) = (id, &codec) {
             protobuf::write_indexes(message, &mut prefix);
         }
-        Ok(Encoding { codec, prefix, path: it.path.into(), description })
+        let header = it.in_header.then(|| std::mem::take(&mut prefix));
+        description.extend(it.in_header.then_some(" in a header"));
+        Ok(Encoding { codec, prefix, header, path: it.path.into(), description })
     }
 
     pub fn content_type(&self) -> &'static str {

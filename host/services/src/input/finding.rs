@@ -8,11 +8,14 @@ use std::{
 
 use apache_avro::reader::datum::GenericDatumReader;
 use base64::{Engine, engine::general_purpose::STANDARD_NO_PAD};
-use prost_reflect::{DynamicMessage, FileDescriptor, SerializeOptions, prost::encoding::decode_varint};
+use prost_reflect::{DynamicMessage, SerializeOptions, prost::encoding::decode_varint};
 use serde_json::Value;
 
 use super::{avro::read_count, protobuf::read_indexes};
-use crate::{coding, ids, registry::Registry};
+use crate::{
+    coding, ids,
+    registry::{Registry, SchemaId, ValueSchema, Version},
+};
 
 /// The ids in one value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,49 +26,76 @@ pub struct Found {
     pub guessed: bool,
 }
 
-#[derive(Clone)]
-enum BinarySchema {
-    Avro(Rc<[apache_avro::Schema]>),
-    Protobuf(FileDescriptor),
+/// A key, a value or a body, with what tells its schema.
+#[derive(Clone, Copy, Default)]
+pub struct Payload<'a> {
+    /// Its content.
+    pub bytes: &'a [u8],
+    /// The record's header that names its schema. Without one, its first bytes may do so.
+    pub schema_header: Option<&'a [u8]>,
+    /// The subject that is named after the record's topic.
+    pub subject: Option<&'a str>,
 }
+
+impl<'a> From<&'a [u8]> for Payload<'a> {
+    fn from(bytes: &'a [u8]) -> Payload<'a> {
+        Payload { bytes, ..Payload::default() }
+    }
+}
+
+/// By subject and version.
+type ValueSchemas = BTreeMap<(String, i32), Option<Rc<ValueSchema>>>;
 
 thread_local! {
-    /// The last registry, and its schemas by id. Parsing a schema costs far more than decoding a value.
-    static PARSED: RefCell<(Registry, BTreeMap<u32, Option<BinarySchema>>)> = RefCell::default();
+    /// The last registry, and its schemas. Parsing a schema costs far more than decoding a value.
+    static PARSED: RefCell<(Registry, ValueSchemas)> = RefCell::default();
 }
 
-fn binary_schema(registry: &Registry, id: u32) -> Option<BinarySchema> {
-    let parse = || match registry.avro(id) {
-        Some(schemas) => Some(BinarySchema::Avro(schemas.into())),
-        None => registry.protobuf(id).map(BinarySchema::Protobuf),
-    };
+fn value_schema(registry: &Registry, version: &Version) -> Option<Rc<ValueSchema>> {
     PARSED.with_borrow_mut(|parsed| {
         if parsed.0 != *registry {
             *parsed = (registry.clone(), BTreeMap::new());
         }
-        parsed.1.entry(id).or_insert_with(parse).clone()
+        let entry = parsed.1.entry((version.subject.clone(), version.number));
+        entry.or_insert_with(|| registry.value_schema(version).map(Rc::new)).clone()
     })
 }
 
 /// Reads JSON, or Confluent's wire format with a schema of the registry. Protobuf fields have the names of their schema.
-pub fn decode(value: &[u8], registry: &Registry) -> Option<Value> {
-    let Some((&[0, id @ ..], mut rest)) = value.split_first_chunk::<5>() else {
-        return serde_json::from_slice(value).ok();
+///
+/// An id may stand for another schema in each context. A value that two of them read differently stays unread.
+pub fn decode(payload: Payload<'_>, registry: &Registry) -> Option<Value> {
+    let Some((id, rest)) = SchemaId::read(payload.schema_header.unwrap_or(payload.bytes)) else {
+        return serde_json::from_slice(payload.bytes).ok();
     };
-    match binary_schema(registry, u32::from_be_bytes(id)) {
-        Some(BinarySchema::Avro(schemas)) => {
-            let reader =
-                GenericDatumReader::builder(schemas.last()?).writer_schemata(schemas.iter().collect());
-            let value = reader.ok()?.build().ok()?.read_value(&mut rest).ok()?;
-            Value::try_from(value).ok().filter(|_| rest.is_empty())
+    let (indexes, body) =
+        if payload.schema_header.is_some() { (Some(rest), payload.bytes) } else { (None, rest) };
+    let writers = registry.writers(id, payload.subject);
+    if writers.is_empty() {
+        return serde_json::from_slice(body).ok();
+    }
+    let schemas = writers.into_iter().map(|it| value_schema(registry, it)).collect::<Option<Vec<_>>>()?;
+    let mut values = schemas.iter().filter_map(|it| read_value(it, indexes, body));
+    values.next().filter(|first| values.all(|it| it == *first))
+}
+
+/// Without `indexes`, those of a Protobuf message stand before it.
+fn read_value(schema: &ValueSchema, indexes: Option<&[u8]>, mut body: &[u8]) -> Option<Value> {
+    match schema {
+        ValueSchema::Avro(schema) => {
+            let value = GenericDatumReader::builder(schema).build().ok()?.read_value(&mut body).ok()?;
+            Value::try_from(value).ok().filter(|_| body.is_empty())
         }
-        Some(BinarySchema::Protobuf(file)) => {
-            let message = read_indexes(&file, &mut rest)?;
+        ValueSchema::Protobuf(file) => {
+            let message = match indexes {
+                Some(mut indexes) => read_indexes(file, &mut indexes)?,
+                None => read_indexes(file, &mut body)?,
+            };
             let options = SerializeOptions::new().use_proto_field_name(true).stringify_64_bit_integers(false);
-            let message = DynamicMessage::decode(message, rest).ok()?;
+            let message = DynamicMessage::decode(message, body).ok()?;
             message.serialize_with_options(serde_json::value::Serializer, &options).ok()
         }
-        None => serde_json::from_slice(rest).ok(),
+        ValueSchema::Json => serde_json::from_slice(body).ok(),
     }
 }
 
@@ -76,15 +106,19 @@ pub(crate) fn is_binary(bytes: &[u8]) -> bool {
 }
 
 /// The ids of all senders in one record or body.
-pub fn find_ids(value: &[u8], registry: &Registry) -> Found {
-    let (mut ids, decoded) = (ids::in_text(value), decode(value, registry));
+pub fn find_ids(payload: Payload<'_>, registry: &Registry) -> Found {
+    let value = payload.bytes;
+    let (mut ids, decoded) = (ids::in_text(value), decode(payload, registry));
     ids.extend(decoded.iter().flat_map(|it| ids::in_text(it.to_string().as_bytes())));
     let guessed = decoded.is_none() && is_binary(value);
     if guessed {
         ids.extend(ids_in_binary(value));
     }
     // Kafka's IntegerSerializer. Within a longer value, four bytes would match by chance.
-    let integer = <[u8; 4]>::try_from(value).ok().map(|it| u64::from(u32::from_be_bytes(it)));
+    let integer = <[u8; 4]>::try_from(value)
+        .ok()
+        .filter(|_| payload.schema_header.is_none())
+        .map(|it| u64::from(u32::from_be_bytes(it)));
     ids.extend(integer);
     let mut seen = BTreeSet::new();
     ids.retain(|it| ids::split(*it).is_some() && seen.insert(*it));

@@ -4,6 +4,7 @@
 //! - `template`: texts with placeholders.
 //! - `json`: a JSON sample as a template, and the field that gets the id.
 //! - `encoding`, `avro`, `protobuf`: from JSON to bytes, and Confluent's wire format.
+//! - `schema_id`: how a record names its schema.
 //! - `finding`: the ids in such bytes.
 
 mod samples;
@@ -12,6 +13,7 @@ mod json;
 mod encoding;
 mod avro;
 mod protobuf;
+mod schema_id;
 mod finding;
 
 use std::{
@@ -31,7 +33,8 @@ use self::{
 };
 pub use self::{
     encoding::{Framing, SchemaFile},
-    finding::{Found, decode, find_ids},
+    finding::{Found, Payload, decode, find_ids},
+    schema_id::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER},
     template::map_literals,
 };
 use crate::{ids, registry::Registry};
@@ -159,6 +162,11 @@ impl Generator {
             None if first.is_json || samples::looks_like_json(&first.text) => Some("application/json"),
             None => Some("text/plain; charset=utf-8"),
         }
+    }
+
+    /// The value of the header that names the schema, if the values do not begin with it.
+    pub fn schema_header(&self) -> Option<&[u8]> {
+        self.encoding.as_ref()?.header.as_deref()
     }
 
     /// The item with this id. The samples take turns.

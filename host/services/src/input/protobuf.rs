@@ -22,7 +22,7 @@ use super::{
     avro::{read_count, write_long},
     samples,
 };
-use crate::registry::{Format, Reference, Registry, Schema, check_nesting, known_import};
+use crate::registry::{Format, Reference, Registry, Schema, check_nesting, known_import, split_subject};
 
 /// The path and the text of each file, by the name that imports it.
 type Sources = BTreeMap<String, (PathBuf, String)>;
@@ -89,8 +89,9 @@ impl Compiled {
         })
     }
 
-    /// Registers each import under its name, as Confluent's serializers do. Returns the references of the file itself.
-    pub fn register_imports(&self, registry: &mut Registry) -> Result<Vec<Reference>, String> {
+    /// Registers each import under its name, in the context of `subject`, as Confluent's serializers do. Returns the
+    /// references of the file itself.
+    pub fn register_imports(&self, subject: &str, registry: &mut Registry) -> Result<Vec<Reference>, String> {
         let references = |file: &FileDescriptor| {
             let own = file.dependencies().filter(|it| self.sources.contains_key(it.name()));
             own.map(|it| Reference { name: it.name().into(), subject: it.name().into(), version: -1 })
@@ -101,7 +102,7 @@ impl Compiled {
             let Some((_, text)) = self.sources.get(file.name()) else { continue };
             let mut schema = Schema::new(Format::Protobuf, text.clone());
             schema.references = references(&file);
-            let id = registry.register(file.name(), schema);
+            let id = registry.register(&format!("{}{}", split_subject(subject).0, file.name()), schema);
             id.map_err(|error| format!("the registry rejects {}: {error}", file.name()))?;
         }
         Ok(references(&self.file))
@@ -109,12 +110,23 @@ impl Compiled {
 }
 
 /// Writes the place of a message in its file, as Confluent's wire format has it.
+///
+/// The registered text has no messages for the entries of maps, so those do not count.
 pub(super) fn write_indexes(message: &MessageDescriptor, out: &mut Vec<u8>) {
-    let indexes: Vec<i32> = message.path().iter().copied().skip(1).step_by(2).collect();
+    let index = |message: MessageDescriptor| {
+        let siblings: Vec<_> = match message.parent_message() {
+            Some(parent) => parent.child_messages().collect(),
+            None => message.parent_file().messages().collect(),
+        };
+        siblings.iter().take_while(|it| **it != message).filter(|it| !it.is_map_entry()).count()
+    };
+    let mut indexes: Vec<usize> =
+        std::iter::successors(Some(message.clone()), MessageDescriptor::parent_message).map(index).collect();
+    indexes.reverse();
     if indexes != [0] {
         write_long(indexes.len() as i64, out);
     }
-    indexes.into_iter().for_each(|it| write_long(it.into(), out));
+    indexes.into_iter().for_each(|it| write_long(it as i64, out));
 }
 
 pub(super) fn read_indexes(file: &FileDescriptor, bytes: &mut &[u8]) -> Option<MessageDescriptor> {

@@ -1,68 +1,24 @@
-//! The paths, queries and JSON bodies of the REST API.
+//! What each path of the REST API does, and its response.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
-use super::{Format, Reference, Registry, Result, Schema, config::GLOBAL, error::*, subjects::LATEST};
+use super::{
+    Registry, Result, Schema, Version,
+    compatibility::Incompatibility,
+    contexts::{DEFAULT_CONTEXT, context_named, has_prefix, in_context_of, shown},
+    error::*,
+    registration::{FoundVersion, Registration},
+    request::{ApiTarget, CONTENT_TYPE, FORMATS, Query, body, version_number},
+    subjects::LATEST,
+};
 use crate::http::{Request, Response};
 
-const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
-const FORMATS: [Format; 3] = [Format::Json, Format::Protobuf, Format::Avro];
-const PARAMETERS: &str = "defaultToGlobal deleted deletedOnly fetchMaxId force format latestOnly limit normalize offset \
-    permanent subject subjectPrefix verbose";
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase", expecting = "an object with `schema`")]
-struct SchemaRequest {
-    schema: Option<String>,
-    schema_type: Option<String>,
-    references: Option<Vec<Reference>>,
-    metadata: Option<Value>,
-    rule_set: Option<Value>,
-    id: Option<i32>,
-    version: Option<i32>,
-}
-
-/// The parameters that have a value.
-struct Query(BTreeMap<String, String>);
-
-impl Query {
-    fn of(request: &Request) -> Query {
-        let pairs = request
-            .target
-            .split_once('?')
-            .unwrap_or_default()
-            .1
-            .split('&')
-            .filter_map(|it| it.split_once('='));
-        Query(
-            pairs
-                .filter(|it| !it.1.is_empty())
-                .map(|(key, value)| (key.into(), percent_decode(&value.replace('+', " "))))
-                .collect(),
-        )
-    }
-
-    fn text(&self, key: &str) -> &str {
-        self.0.get(key).map_or("", String::as_str)
-    }
-
-    fn flag(&self, key: &str) -> bool {
-        self.text(key).eq_ignore_ascii_case("true")
-    }
-
-    fn page<T: Serialize>(&self, all: impl IntoIterator<Item = T>) -> Value {
-        let (offset, limit) = (self.text("offset").parse(), self.text("limit").parse());
-        json!(Vec::from_iter(all.into_iter().skip(offset.unwrap_or(0)).take(limit.unwrap_or(usize::MAX))))
-    }
-
-    /// Whether a list includes this subject. `:*:` stands for all contexts.
-    fn selects(&self, subject: &str) -> bool {
-        subject.starts_with(self.text("subjectPrefix").trim_start_matches(":*:"))
-    }
-}
+/// The longest page of `GET /schemas`.
+const MOST_SCHEMAS: usize = 1000;
+/// The fields about the stored version. A response that repeats the schema of its request lacks them.
+const STORED_FIELDS: [&str; 3] = ["ts", "createTs", "deleted"];
 
 impl RegistryError {
     pub fn response(&self) -> Response {
@@ -72,28 +28,23 @@ impl RegistryError {
 }
 
 impl Registry {
-    /// A request that fails changes nothing. See also [`Registry::take_notes`].
-    pub fn handle(&mut self, request: &Request) -> Response {
+    /// `now` is in Unix milliseconds. See also [`Registry::take_notes`].
+    pub fn handle(&mut self, request: &Request, now: i64) -> Response {
         self.notes.clear();
-        let path: Vec<String> =
-            request.path().split('/').filter(|it| !it.is_empty()).map(percent_decode).collect();
-        let path: Vec<&str> = path.iter().map(|it| it.strip_prefix(":.:").unwrap_or(it)).collect();
-        let query = Query::of(request);
         if request.header("authorization").is_some() {
             self.note("not checked: credentials");
         }
-        if path.iter().any(|it| it.starts_with(":.")) {
-            self.note("not supported: a context is only a part of the subject's name, without ids or configs of its own");
-        }
-        match self.route(request, &path, &query) {
-            Ok(body) => {
-                self.note_ignored(&query);
-                Response::new(
-                    200,
-                    CONTENT_TYPE,
-                    body.as_str().map_or_else(|| body.to_string(), str::to_owned),
-                )
+        let body = self.target(request).and_then(|ApiTarget { path, query }| {
+            let body = self.route(request, &Vec::from_iter(path.iter().map(String::as_str)), &query, now)?;
+            for (key, value) in query.ignored() {
+                self.note(format!("not supported: the parameter {key}={value} is ignored"));
             }
+            Ok(body)
+        });
+        match body {
+            Ok(Value::Null) => Response { status: 204, ..Response::default() },
+            Ok(Value::String(text)) => Response::new(200, CONTENT_TYPE, text),
+            Ok(body) => Response::new(200, CONTENT_TYPE, body.to_string()),
             Err(error) => {
                 // Clients look for many things that need not exist.
                 if error.status() != 404 {
@@ -104,98 +55,107 @@ impl Registry {
         }
     }
 
-    fn note_ignored(&mut self, query: &Query) {
-        for (key, value) in &query.0 {
-            let is_known =
-                PARAMETERS.split(' ').any(|it| it == key) && (key != "format" || value == "serialized");
-            if !is_known && !value.eq_ignore_ascii_case("false") {
-                self.note(format!("not supported: the parameter {key}={value} is ignored"));
-            }
-        }
-    }
-
-    /// A string in the result is the whole body, without quotes.
-    fn route(&mut self, request: &Request, path: &[&str], query: &Query) -> Result<Value> {
-        let (deleted, only_deleted) = (query.flag("deleted"), query.flag("deletedOnly"));
-        let scope = path.get(1).copied().unwrap_or(GLOBAL);
+    /// A string in the result is the whole body, without quotes. `null` is no body.
+    fn route(&mut self, request: &Request, path: &[&str], query: &Query, now: i64) -> Result<Value> {
+        let (deleted, permanent) = (query.flag("deleted"), query.flag("permanent"));
         let method = if request.method == "HEAD" { "GET" } else { request.method.as_str() };
         Ok(match (method, path) {
             ("GET" | "POST", []) => json!({}),
-            ("GET", ["contexts"]) => json!(["."]),
+            ("GET", ["contexts"]) => query.list(
+                self.all_contexts().map(shown).filter(|it| it.starts_with(query.text("contextPrefix"))),
+            ),
+            ("DELETE", ["contexts", name]) => {
+                self.delete_context(&context_named(name)?).map(|()| Value::Null)?
+            }
             ("GET", ["schemas"]) => self.list_schemas(query)?,
             ("GET", ["schemas", "types"]) => json!(FORMATS),
-            ("GET", ["schemas", "ids", id]) => self.schema_body(self.known_id(id)?, query)?,
+            ("GET", ["schemas", "ids", id]) => {
+                let version = self.known_id(id, query)?;
+                let mut body = self.version_body(version, query, &["id"])?;
+                if query.flag("fetchMaxId") {
+                    body["maxId"] = json!(self.last_ids.get(version.context()));
+                }
+                body
+            }
             ("GET", ["schemas", "ids", id, "schema"]) => {
-                self.schema_body(self.known_id(id)?, query)?["schema"].take()
+                self.formatted(self.known_id(id, query)?, query.text("format"))?.into()
             }
             ("GET", ["schemas", "ids", id, list @ ("subjects" | "versions")]) => {
-                let id = self.known_id(id)?;
-                let uses = self.all_versions(deleted).filter(|it| it.2 == id);
+                let known = self.known_id(id, query)?;
+                let uses = self
+                    .all_versions(deleted)
+                    .filter(|it| (it.context(), it.id) == (known.context(), known.id));
                 match *list {
-                    "subjects" => query.page(BTreeSet::from_iter(uses.map(|it| it.0))),
-                    _ => query.page(uses.map(|it| json!({ "subject": it.0, "version": it.1 }))),
+                    "subjects" => query.list(BTreeSet::from_iter(uses.map(|it| &it.subject))),
+                    _ => query.list(uses.map(|it| json!({ "subject": it.subject, "version": it.number }))),
                 }
             }
-            ("GET", ["subjects"]) => query.page(self.subjects.keys().filter(|it| {
-                query.selects(it)
-                    && if self.versions(it, false).is_ok() { !only_deleted } else { deleted || only_deleted }
+            ("GET", ["schemas", "guids", guid]) => {
+                let version = self.with_guid(guid).next().ok_or_else(|| no_schema(guid))?;
+                self.version_body(version, query, &["subject", "version", "id"])?
+            }
+            ("GET", ["schemas", "guids", guid, "ids"]) => self
+                .with_guid(guid)
+                .map(|it| json!({ "context": shown(it.context()), "id": it.id }))
+                .collect(),
+            ("GET", ["subjects"]) => query.list(self.subjects.keys().filter(|it| {
+                has_prefix(it, query.text("subjectPrefix"))
+                    && is_listed(self.check_exists(it, false).is_err(), query)
             })),
             ("POST", ["subjects", subject]) => {
-                let schema = self.schema_of(subject, body(request)?, query)?;
-                let found = self.lookup(subject, schema, deleted)?;
-                self.version_body(subject, found, query)?
+                let wanted = self.registration(request, query)?;
+                let found = self.lookup(subject, &wanted, deleted)?;
+                self.found_body(&found, query, &[])?
             }
-            ("DELETE", ["subjects", subject]) => {
-                json!(self.delete_subject(subject, query.flag("permanent"))?)
+            ("DELETE", ["subjects", subject]) => json!(self.delete_subject(subject, permanent)?),
+            ("GET", ["subjects", subject, "metadata"]) => {
+                self.version_body(self.latest_with_metadata(subject, query)?, query, &[])?
             }
-            ("GET", ["subjects", subject, "versions"]) => {
-                let all = self.versions(subject, deleted || only_deleted)?.into_iter().map(|it| it.0);
-                query.page(all.filter(|it| !only_deleted || self.version(subject, *it, false).is_err()))
-            }
+            ("GET", ["subjects", subject, "versions"]) => self.list_versions(subject, query)?,
             ("POST", ["subjects", subject, "versions"]) => {
-                let body: SchemaRequest = body(request)?;
-                let (id, version) =
-                    (body.id.and_then(|it| it.try_into().ok()), body.version.filter(|it| *it > 0));
-                let schema = self.schema_of(subject, body, query)?;
-                json!({ "id": self.add_version(subject, schema, id, version)? })
+                let new = self.registration(request, query)?;
+                let found = self.add_version(subject, new, now)?;
+                self.found_body(&found, query, &["subject"])?
             }
-            (
-                "GET",
-                ["subjects", subject, "versions", version]
-                | ["subjects", subject, "versions", version, "schema"],
-            ) => {
-                let mut body =
-                    self.version_body(subject, self.version(subject, number(version)?, deleted)?, query)?;
-                if path.len() == 5 { body["schema"].take() } else { body }
+            ("GET", ["subjects", subject, "versions", number]) => self.version_body(
+                self.version_in_any_context(subject, version_number(number)?, deleted)?,
+                query,
+                &[],
+            )?,
+            ("GET", ["subjects", subject, "versions", number, "schema"]) => {
+                let version = self.version_in_any_context(subject, version_number(number)?, deleted)?;
+                self.formatted(version, query.text("format"))?.into()
             }
-            ("GET", ["subjects", subject, "versions", version, "referencedby"]) => {
-                let (version, _) = self.version(subject, number(version)?, true)?;
-                query.page(BTreeSet::from_iter(self.referrers(subject, version, false).iter().map(|it| it.2)))
+            ("GET", ["subjects", subject, "versions", number, "referencedby"]) => {
+                let number = version_number(number)?;
+                let version = self.version_in_any_context(subject, number, deleted || number != LATEST)?;
+                let ids =
+                    BTreeSet::from_iter(self.referrers(version, deleted).map(|it| (it.context(), it.id)));
+                query.list(ids.into_iter().map(|it| it.1))
             }
-            ("DELETE", ["subjects", subject, "versions", version]) => {
-                json!(self.delete_version(subject, number(version)?, query.flag("permanent"))?)
+            ("DELETE", ["subjects", subject, "versions", number]) => {
+                json!(self.delete_version(subject, version_number(number)?, permanent, now)?)
             }
-            ("POST", ["compatibility", "subjects", subject, "versions", version @ ..])
-                if version.len() < 2 =>
-            {
-                let schema = self.schema_of(subject, body(request)?, query)?;
-                self.test(subject, version.first().copied().map(number).transpose()?, schema, query)?
+            ("POST", ["compatibility", "subjects", subject, "versions", number @ ..]) if number.len() < 2 => {
+                let new = self.registration(request, query)?;
+                self.test(subject, number.first().copied().map(version_number).transpose()?, new, query)?
             }
-            ("GET", ["config"] | ["config", _]) => self.get_config(scope, query.flag("defaultToGlobal"))?,
-            ("PUT", ["config"] | ["config", _]) => self.set_config(scope, body(request)?)?,
-            ("DELETE", ["config"] | ["config", _]) => self.delete_config(scope)?,
-            ("GET", ["mode"] | ["mode", _]) => self.get_mode(scope, query.flag("defaultToGlobal"))?,
-            ("PUT", ["mode"] | ["mode", _]) => {
-                self.set_mode(scope, &body::<Value>(request)?["mode"], query.flag("force"))?
-            }
-            ("DELETE", ["mode"] | ["mode", _]) => self.delete_mode(scope)?,
-            // Serializers ask this for each topic, and then name the subject after the topic.
-            ("GET", ["associations", "resources", ..]) => {
-                return Err(error(NOT_FOUND, "There are no associations"));
-            }
+            ("GET", ["config", subject]) => self.get_config(subject, query.flag("defaultToGlobal"))?,
+            ("PUT", ["config", subject]) => self.set_config(subject, body(request)?)?,
+            ("DELETE", ["config", subject]) => self.delete_config(subject)?,
+            ("GET", ["mode", subject]) => self.get_mode(subject, query.flag("defaultToGlobal"))?,
+            ("PUT", ["mode", subject]) => match body::<Value>(request)?.get("mode") {
+                Some(mode) if mode.is_string() || mode.is_null() => {
+                    self.set_mode(subject, mode.as_str(), query.flag("force"))?
+                }
+                _ => return Err(error(INVALID_MODE, "Expected an object with `mode`")),
+            },
+            ("DELETE", ["mode", subject]) => self.delete_mode(subject, query.flag("recursive"))?,
+            // Serializers ask this for each topic. Without an association, they name the subject after the topic.
+            ("GET", ["associations", "resources" | "subjects", _, ..]) => json!([]),
             (
                 _,
-                ["subjects" | "config" | "mode"]
+                ["subjects"]
                 | ["subjects" | "config" | "mode", _]
                 | ["subjects", _, "versions"]
                 | ["subjects", _, "versions", _],
@@ -213,110 +173,123 @@ impl Registry {
         })
     }
 
-    fn known_id(&self, text: &str) -> Result<u32> {
+    fn all_contexts(&self) -> impl Iterator<Item = &str> {
+        [DEFAULT_CONTEXT].into_iter().chain(self.contexts.iter().map(String::as_str))
+    }
+
+    fn known_id(&self, text: &str, query: &Query) -> Result<&Version> {
         let id: i32 = text.parse().map_err(|_| error(NOT_FOUND, format!("'{text}' is not a schema id")))?;
-        id.try_into().ok().filter(|id| self.schemas.contains_key(id)).ok_or_else(|| no_schema(id))
+        id.try_into()
+            .ok()
+            .and_then(|id| self.version_with_id(id, query.text("subject")))
+            .ok_or_else(|| no_schema(id))
     }
 
-    fn schema_of(&mut self, subject: &str, body: SchemaRequest, query: &Query) -> Result<Schema> {
-        let name = body.schema_type.as_deref().unwrap_or("AVRO");
-        let format = FORMATS.into_iter().find(|it| it.name() == name);
-        let format = format
-            .ok_or_else(|| invalid_schema(format!("the type '{name}' is not AVRO, JSON or PROTOBUF")))?;
-        let text = body
-            .schema
-            .filter(|it| !it.trim().is_empty())
-            .ok_or_else(|| invalid_schema("`schema` is empty"))?;
-        let normalizes =
-            query.flag("normalize") || self.config_value(subject, "normalize").is_some_and(|it| it == true);
-        if normalizes && format == Format::Protobuf {
-            self.note("not supported: `normalize` does not sort the fields and imports of a Protobuf schema");
-        }
-        let contract = [("metadata", body.metadata), ("ruleSet", body.rule_set)];
-        let contract = contract.into_iter().filter_map(|(key, value)| Some((key.into(), value?))).collect();
-        Ok(Schema { format, text, references: body.references.unwrap_or_default(), contract })
+    /// One version for each context that has the schema.
+    fn with_guid(&self, text: &str) -> impl Iterator<Item = &Version> {
+        let guid = text.parse().ok();
+        self.all_contexts().filter_map(move |context| self.version_with_guid(guid?, context))
     }
 
-    fn schema_body(&self, id: u32, query: &Query) -> Result<Value> {
-        let schema = &self.stored(id)?.schema;
-        let mut body = json!(schema.contract);
-        body["schema"] = self.text(id, query.text("format") == "serialized")?.into();
-        if schema.format != Format::Avro {
-            body["schemaType"] = json!(schema.format);
-        }
-        if !schema.references.is_empty() {
-            body["references"] = json!(schema.references);
-        }
-        if query.flag("fetchMaxId") {
-            body["maxId"] = self.last_id.into();
-        }
-        Ok(body)
+    fn latest_with_metadata(&self, subject: &str, query: &Query) -> Result<&Version> {
+        let (wanted, deleted) =
+            (BTreeMap::from_iter(query.all("key").zip(query.all("value"))), query.flag("deleted"));
+        let fits = |Version { schema, .. }: &&Version| {
+            schema.contract.metadata.is_some()
+                && wanted.iter().all(|(key, value)| schema.contract.property(key) == Some(value))
+        };
+        self.check_exists(subject, deleted)?;
+        self.versions(subject, deleted).rfind(fits).ok_or_else(|| error(SCHEMA_NOT_FOUND, "Schema not found"))
     }
 
-    fn version_body(&self, subject: &str, (version, id): (i32, u32), query: &Query) -> Result<Value> {
-        let mut body = self.schema_body(id, query)?;
-        (body["subject"], body["version"], body["id"]) = (subject.into(), version.into(), id.into());
-        Ok(body)
+    /// All fields of a version, `without` these.
+    fn version_body(&self, version: &Version, query: &Query, without: &[&str]) -> Result<Value> {
+        let Version { subject, number, id, guid, schema, deleted, created, written } = version;
+        let (mut references, mut guid) = (schema.references.clone(), *guid);
+        if query.text("referenceFormat") == "qualified" {
+            references.iter_mut().for_each(|it| it.subject = in_context_of(subject, &it.subject));
+            guid = Schema { references: references.clone(), ..schema.clone() }.guid();
+        }
+        let fields = [
+            ("subject", json!(subject)),
+            ("version", json!(number)),
+            ("id", json!(id)),
+            ("guid", json!(guid)),
+            ("schemaType", json!(schema.format)),
+            ("references", json!((!references.is_empty()).then_some(references))),
+            ("metadata", json!(schema.contract.metadata)),
+            ("ruleSet", json!(schema.contract.rule_set)),
+            ("schema", self.formatted(version, query.text("format"))?.into()),
+            ("ts", json!(written)),
+            ("createTs", json!((created != written).then_some(created))),
+            ("deleted", json!(deleted)),
+        ];
+        Ok(fields.into_iter().filter(|(key, value)| !value.is_null() && !without.contains(key)).collect())
+    }
+
+    fn found_body(&self, found: &FoundVersion, query: &Query, without: &[&str]) -> Result<Value> {
+        let stored: &[&str] = if found.is_verbatim { &STORED_FIELDS } else { &[] };
+        self.version_body(&found.version, query, &[without, stored].concat())
+    }
+
+    fn list_versions(&self, subject: &str, query: &Query) -> Result<Value> {
+        self.check_exists(subject, query.flag("deleted") || query.flag("deletedOnly"))?;
+        let is_signed = query.flag("deletedAsNegative");
+        let listed = self.versions(subject, true).filter(|it| is_signed || is_listed(it.deleted, query));
+        Ok(query.list(listed.map(|it| if is_signed && it.deleted { -it.number } else { it.number })))
     }
 
     fn list_schemas(&self, query: &Query) -> Result<Value> {
-        let deleted = query.flag("deleted");
-        let shown = self.all_versions(deleted).filter(|&(subject, version, id)| {
-            query.selects(subject)
-                && (!query.flag("latestOnly") || self.version(subject, LATEST, deleted) == Ok((version, id)))
+        let (prefix, deleted, rule_type) =
+            (query.text("subjectPrefix"), query.flag("deleted"), query.text("ruleType"));
+        let mut aliases = BTreeMap::<String, Vec<&str>>::new();
+        for alias in self.settings.keys().filter(|it| query.flag("aliases") && has_prefix(it, prefix)) {
+            self.aliased(alias).into_iter().for_each(|it| aliases.entry(it).or_default().push(alias));
+        }
+        let listed = self.all_versions(deleted).filter(|it| {
+            (has_prefix(&it.subject, prefix) || aliases.contains_key(&it.subject))
+                && (!query.flag("latestOnly") || self.version(&it.subject, LATEST, deleted) == Ok(it))
+                && (rule_type.is_empty() || it.schema.contract.has_rule_of_type(rule_type))
         });
-        Ok(query
-            .page(shown.map(|it| self.version_body(it.0, (it.1, it.2), query)).collect::<Result<Vec<_>>>()?))
+        let entry = |version: &Version| {
+            let mut body = self.version_body(version, query, &[])?;
+            aliases.get(&version.subject).into_iter().for_each(|it| body["aliases"] = json!(it));
+            Ok(body)
+        };
+        query.page(listed, MOST_SCHEMAS).map(entry).collect()
     }
 
     /// Tests against one version, or else against those that a registration would meet.
-    fn test(&mut self, subject: &str, version: Option<i32>, schema: Schema, query: &Query) -> Result<Value> {
-        let versions = match version {
-            None => self.versions(subject, false).unwrap_or_default(),
-            Some(LATEST) => self.version(subject, LATEST, false).into_iter().collect(),
-            Some(number) => vec![self.version(subject, number, false).map_err(|_| no_version(number))?],
+    fn test(
+        &mut self,
+        subject: &str,
+        number: Option<i32>,
+        new: Registration,
+        query: &Query,
+    ) -> Result<Value> {
+        let versions: Vec<Version> = match number {
+            None => self.versions(subject, false).cloned().collect(),
+            Some(LATEST) => self.version(subject, LATEST, false).into_iter().cloned().collect(),
+            Some(number) => {
+                vec![self.version(subject, number, false).map_err(|_| no_version(number))?.clone()]
+            }
         };
-        let problem = match self.prepare(schema, false) {
-            Ok((_, parsed)) => self.incompatibility(subject, &parsed, &versions)?,
-            Err(invalid) if query.flag("verbose") => Some(invalid.message),
+        let Incompatibility { reasons, facts } = match self.prepare(subject, new.schema, true, new.normalizes)
+        {
+            Ok(new) => self.incompatibility(subject, &new, &versions)?,
+            Err(invalid) if query.flag("verbose") => {
+                Incompatibility { reasons: vec![invalid.message], facts: Vec::new() }
+            }
             Err(invalid) => return Err(invalid),
         };
-        let mut body = json!({ "is_compatible": problem.is_none() });
+        let mut body = json!({ "is_compatible": reasons.is_empty() });
         if query.flag("verbose") {
-            body["messages"] = json!(problem.as_slice());
+            body["messages"] = [reasons, facts].concat().into();
         }
         Ok(body)
     }
 }
 
-fn body<T: DeserializeOwned>(request: &Request) -> Result<T> {
-    let content_type = request.header("content-type").unwrap_or(CONTENT_TYPE);
-    let known =
-        [CONTENT_TYPE, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream"];
-    if !known.iter().any(|it| content_type.to_lowercase().starts_with(it)) {
-        let why = format!("Expected the Content-Type {CONTENT_TYPE} or application/json, not {content_type}");
-        return Err(error(UNSUPPORTED_MEDIA_TYPE, why));
-    }
-    serde_json::from_slice(&request.body)
-        .map_err(|why| error(BAD_REQUEST, format!("Invalid request body: {why}")))
-}
-
-fn number(version: &str) -> Result<i32> {
-    let number = if version.eq_ignore_ascii_case("latest") { Some(LATEST) } else { version.parse().ok() };
-    number.filter(|it| *it > 0 || *it == LATEST).ok_or_else(|| {
-        error(INVALID_VERSION, format!("Invalid version '{version}': expected 1 to {}, or latest", i32::MAX))
-    })
-}
-
-pub fn percent_decode(text: &str) -> String {
-    let mut pieces = text.split('%');
-    let mut bytes = Vec::from(pieces.next().unwrap_or_default());
-    for piece in pieces {
-        let escaped =
-            piece.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
-        let (byte, rest) = escaped.unwrap_or((b'%', piece));
-        bytes.push(byte);
-        bytes.extend(rest.bytes());
-    }
-    String::from_utf8_lossy(&bytes).into()
+fn is_listed(is_deleted: bool, query: &Query) -> bool {
+    if query.flag("deletedOnly") { is_deleted } else { !is_deleted || query.flag("deleted") }
 }

@@ -1,12 +1,18 @@
-//! Parses a schema of any format with its references, and compares two of them.
+//! Parses a schema of any format with its references, and gives it the registry's spelling.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
-
-use prost_reflect::FileDescriptor;
+use std::{
+    collections::BTreeSet,
+    panic::{AssertUnwindSafe, catch_unwind},
+};
 
 use super::{
-    Format, Registry, Result, Schema, StoredSchema, avro::AvroSchema, error::*, json::JsonSchema, proto_text,
-    protobuf,
+    Format, Registry, Result, Schema, Version,
+    avro::{AvroSchema, Spelling},
+    contexts::in_context_of,
+    error::*,
+    json::JsonSchema,
+    protobuf::ProtobufSchema,
+    subjects::LATEST,
 };
 
 /// A real registry writes each schema as one Kafka record.
@@ -24,90 +30,152 @@ pub struct SchemaSource<'a> {
 pub enum ParsedSchema {
     Avro(AvroSchema),
     Json(JsonSchema),
-    Protobuf(FileDescriptor),
-    /// Protobuf with `edition`, which protox cannot compile.
-    Editions,
+    Protobuf(ProtobufSchema),
+}
+
+/// The schema of a request, in the registry's spelling.
+pub struct PreparedSchema {
+    pub schema: Schema,
+    pub parsed: ParsedSchema,
+}
+
+/// A schema for the libraries that read values.
+#[derive(Clone)]
+pub enum ValueSchema {
+    Avro(Box<apache_avro::Schema>),
+    Json,
+    Protobuf(prost_reflect::FileDescriptor),
 }
 
 impl ParsedSchema {
-    /// Fails if data of `writer` may be unreadable with this schema. Otherwise lists what was not compared.
-    pub fn can_read(&self, writer: &ParsedSchema) -> Result<Vec<String>, String> {
-        use ParsedSchema::{Avro, Editions, Json, Protobuf};
-        match (writer, self) {
-            (Avro(writer), Avro(reader)) => reader.can_read(writer).map(|()| Vec::new()),
-            (Json(writer), Json(reader)) => reader.can_read(writer),
-            (Protobuf(writer), Protobuf(reader)) => {
-                guarded(|| protobuf::can_read(writer, reader)).map(|()| Vec::new())
+    /// `is_new` asks for the checks that only a registration has.
+    fn new(format: Format, sources: &[SchemaSource], is_new: bool) -> Result<ParsedSchema, String> {
+        if sources.iter().any(|it| it.text.starts_with('\u{feff}')) {
+            return Err("it begins with a byte order mark".into());
+        }
+        match format {
+            Format::Avro => AvroSchema::parse(sources, is_new).map(ParsedSchema::Avro),
+            Format::Json => JsonSchema::parse(sources).map(ParsedSchema::Json),
+            Format::Protobuf => ProtobufSchema::parse(sources).map(ParsedSchema::Protobuf),
+        }
+    }
+
+    fn text(&self, normalizes: bool) -> Result<String, String> {
+        match (self, normalizes) {
+            (ParsedSchema::Avro(it), false) => it.text(Spelling::Canonical),
+            (ParsedSchema::Avro(it), true) => it.text(Spelling::Normalized),
+            (ParsedSchema::Json(it), false) => Ok(it.document().to_string()),
+            (ParsedSchema::Json(it), true) => Ok(it.document().sorted().to_string()),
+            (ParsedSchema::Protobuf(it), false) => Ok(it.text()),
+            (ParsedSchema::Protobuf(it), true) => it.normalized_text(),
+        }
+    }
+
+    /// Returns the URLs that Confluent's registry would download.
+    fn validate(&self, validates_fields: bool) -> Result<Vec<String>, String> {
+        match self {
+            ParsedSchema::Json(it) => return it.validate(validates_fields),
+            ParsedSchema::Avro(it) => it.check_has_values()?,
+            ParsedSchema::Protobuf(it) => {
+                it.normalized_text()?;
+                validates_fields.then(|| it.serialized()).transpose()?;
             }
-            (Protobuf(_) | Editions, Protobuf(_) | Editions) => Ok(vec!["Protobuf editions".into()]),
-            _ => Err("the schema types differ".into()),
+        }
+        Ok(Vec::new())
+    }
+
+    /// Whether a lookup of this schema finds the other, though their texts may differ.
+    pub fn finds(&self, stored: &ParsedSchema) -> bool {
+        match (self, stored) {
+            (ParsedSchema::Avro(one), ParsedSchema::Avro(other)) => {
+                one.text(Spelling::Sorted) == other.text(Spelling::Sorted)
+            }
+            (ParsedSchema::Json(one), ParsedSchema::Json(other)) => one.document() == other.document(),
+            (ParsedSchema::Protobuf(one), ParsedSchema::Protobuf(other)) => {
+                let without_dots = |text: String| text.replace("(.", "(");
+                let wanted = without_dots(one.text());
+                wanted == without_dots(other.text())
+                    || other.imported_text().map(without_dots) == Some(wanted)
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether the record, the object or a message has this field.
+    pub fn has_field(&self, name: &str) -> bool {
+        match self {
+            ParsedSchema::Avro(it) => it.has_field(name),
+            ParsedSchema::Json(it) => it.has_field(name),
+            ParsedSchema::Protobuf(it) => it.has_field(name),
         }
     }
 }
 
 impl Registry {
-    /// Validates the schema of a request. `deleted` allows references to soft deleted versions.
+    /// Validates the schema of a request. Only a new one is held to `validateNewSchemas`, which also forbids references to
+    /// soft deleted versions. An import is neither validated nor normalized.
     pub(super) fn prepare(
         &mut self,
+        subject: &str,
         mut schema: Schema,
-        deleted: bool,
-    ) -> Result<(StoredSchema, ParsedSchema)> {
+        is_new: bool,
+        normalizes: bool,
+    ) -> Result<PreparedSchema> {
+        if schema.text.trim().is_empty() {
+            return Err(invalid_schema("`schema` is empty"));
+        }
         if schema.text.len() > MAX_SCHEMA_BYTES {
             return Err(error(SCHEMA_TOO_LARGE, "The schema is larger than 1 MiB"));
         }
+        let (config, imports) = (self.config(subject), self.mode(subject) == "IMPORT");
+        let is_new = is_new && config.validate_new_schemas != Some(false);
         for it in &mut schema.references {
-            let found = self.version(&it.subject, it.version, deleted);
-            it.version =
-                found.map_err(|why| invalid_schema(format!("reference '{}': {}", it.name, why.message)))?.0;
+            let found = self.version(
+                &in_context_of(subject, &it.subject),
+                it.version,
+                !is_new && it.version != LATEST,
+            );
+            it.version = found
+                .map_err(|why| invalid_schema(format!("reference '{}': {}", it.name, why.message)))?
+                .number;
         }
-        let parsed = self.parse(&schema)?;
-        let canonical = match &parsed {
-            ParsedSchema::Avro(it) => it.canonical.clone(),
-            ParsedSchema::Json(it) => it.canonical(),
-            ParsedSchema::Protobuf(file) => guarded(|| Ok(proto_text::of(file))).map_err(invalid_schema)?,
-            ParsedSchema::Editions => {
-                self.note(
-                    "not checked: a Protobuf schema with `edition` is stored and returned as it was sent",
-                );
-                schema.text.clone()
+        let invalid = invalid(schema.format);
+        let mut parsed =
+            ParsedSchema::new(schema.format, &self.sources(subject, &schema)?, is_new).map_err(&invalid)?;
+        if !imports {
+            for url in parsed.validate(config.validate_fields == Some(true)).map_err(&invalid)? {
+                self.note(format!("not checked: the $ref {url} is not downloaded"));
             }
-        };
-        if schema.format != Format::Protobuf {
-            schema.text = without_whitespace(&schema.text);
         }
-        for key in schema.contract.keys() {
-            self.note(format!(
-                "not checked: `{key}` is stored as it was sent, and later versions do not inherit it"
-            ));
+        let normalizes = !imports && (normalizes || config.normalize == Some(true));
+        schema.text = parsed.text(normalizes).map_err(&invalid)?;
+        if normalizes {
+            schema.references.sort_by_key(|it| (it.subject.clone(), it.version));
+            schema.references.dedup();
+            parsed = self.parse(subject, &schema)?;
         }
-        Ok((StoredSchema { schema, canonical }, parsed))
+        Ok(PreparedSchema { schema, parsed })
     }
 
-    pub(super) fn parse(&self, schema: &Schema) -> Result<ParsedSchema> {
-        let sources = self.sources(schema)?;
-        let parsed = guarded(|| match schema.format {
-            Format::Avro => AvroSchema::parse(&sources).map(ParsedSchema::Avro),
-            Format::Json => JsonSchema::parse(&sources).map(ParsedSchema::Json),
-            Format::Protobuf if sources.iter().any(|it| protobuf::has_edition(it.text)) => {
-                Ok(ParsedSchema::Editions)
-            }
-            Format::Protobuf => protobuf::compile(&sources).map(ParsedSchema::Protobuf),
-        });
-        parsed.map_err(|why| error(INVALID_SCHEMA, format!("Invalid {} schema: {why}", schema.format.name())))
+    pub(super) fn parse(&self, subject: &str, schema: &Schema) -> Result<ParsedSchema> {
+        ParsedSchema::new(schema.format, &self.sources(subject, schema)?, false)
+            .map_err(invalid(schema.format))
     }
 
     /// The schema and all that it refers to. Each comes after its own references.
-    pub(super) fn sources<'a>(&'a self, schema: &'a Schema) -> Result<Vec<SchemaSource<'a>>> {
+    fn sources<'a>(&'a self, subject: &str, schema: &'a Schema) -> Result<Vec<SchemaSource<'a>>> {
         let mut sources = Vec::new();
-        self.add_sources(OWN_NAME, schema, 0, &mut sources)?;
+        self.add_references(subject, schema, 0, &mut BTreeSet::new(), &mut sources)?;
+        sources.push(SchemaSource { name: OWN_NAME, text: &schema.text });
         Ok(sources)
     }
 
-    fn add_sources<'a>(
+    fn add_references<'a>(
         &'a self,
-        name: &'a str,
+        subject: &str,
         schema: &'a Schema,
         depth: usize,
+        seen: &mut BTreeSet<&'a str>,
         sources: &mut Vec<SchemaSource<'a>>,
     ) -> Result<()> {
         if depth > MAX_REFERENCE_DEPTH {
@@ -116,28 +184,48 @@ impl Registry {
             )));
         }
         for reference in &schema.references {
-            if sources.iter().all(|it| it.name != reference.name) {
-                let (_, id) = self.version(&reference.subject, reference.version, true)?;
-                self.add_sources(&reference.name, &self.stored(id)?.schema, depth + 1, sources)?;
+            if seen.insert(&reference.name) {
+                let found =
+                    self.version(&in_context_of(subject, &reference.subject), reference.version, true)?;
+                self.add_references(&found.subject, &found.schema, depth + 1, seen, sources)?;
+                sources.push(SchemaSource { name: &reference.name, text: &found.schema.text });
             }
         }
-        sources.push(SchemaSource { name, text: &schema.text });
         Ok(())
     }
 
-    /// The text for a response. Protobuf is a descriptor if `serialized`, and otherwise a `.proto` file.
-    pub(super) fn text(&self, id: u32, serialized: bool) -> Result<String> {
-        let StoredSchema { schema, canonical } = self.stored(id)?;
-        Ok(match schema.format {
-            Format::Protobuf => match (protobuf::is_descriptor(&schema.text), serialized) {
-                (true, false) => Some(canonical.clone()),
-                (false, true) => self.protobuf(id).and_then(|it| protobuf::serialized(&it)),
-                _ => None,
-            },
-            _ => None,
+    /// The text for a response. A `format` that the schema's type lacks is ignored.
+    pub(super) fn formatted(&self, version: &Version, format: &str) -> Result<String> {
+        let Version { subject, schema, .. } = version;
+        if format.is_empty() {
+            return Ok(schema.text.clone());
         }
-        .unwrap_or_else(|| schema.text.clone()))
+        match (self.parse(subject, schema)?, format.to_lowercase().as_str()) {
+            (ParsedSchema::Avro(it), "resolved") => it.text(Spelling::Resolved),
+            (ParsedSchema::Protobuf(it), "serialized") => it.serialized(),
+            (ParsedSchema::Protobuf(it), "ignore_extensions") => Ok(it.text_without_extensions()),
+            (other, _) => other.text(false),
+        }
+        .map_err(|why| error(INTERNAL_ERROR, format!("Schema {} cannot be {format}: {why}", version.id)))
     }
+
+    /// `None` if the library for its format rejects the schema.
+    pub(crate) fn value_schema(&self, version: &Version) -> Option<ValueSchema> {
+        let parsed = self.parse(&version.subject, &version.schema).ok()?;
+        let compiled = guarded(|| match parsed {
+            ParsedSchema::Avro(it) => it.for_values().map(|it| ValueSchema::Avro(it.into())),
+            ParsedSchema::Json(_) => Ok(ValueSchema::Json),
+            ParsedSchema::Protobuf(it) => it.for_values().map(ValueSchema::Protobuf),
+        });
+        compiled.ok()
+    }
+}
+
+/// Reads an Avro file as the registry does, for the library that writes values.
+pub fn avro_with_defaults(text: &str) -> Result<apache_avro::Schema, String> {
+    let text =
+        AvroSchema::parse(&[SchemaSource { name: OWN_NAME, text }], false)?.text(Spelling::Resolved)?;
+    guarded(|| apache_avro::Schema::parse_str(&text).map_err(|it| it.to_string()))
 }
 
 /// Calls a library that may panic on a malformed schema.
@@ -146,13 +234,6 @@ pub fn guarded<T>(call: impl FnOnce() -> Result<T, String>) -> Result<T, String>
         .unwrap_or_else(|_| Err("the library for this format cannot process it".into()))
 }
 
-/// Compacts valid JSON. It keeps the order of keys and the digits of numbers, which a `Value` would lose.
-fn without_whitespace(json: &str) -> String {
-    let (mut in_string, mut is_escaped) = (false, false);
-    let stays = |it: &char| {
-        in_string ^= *it == '"' && !is_escaped;
-        is_escaped = *it == '\\' && !is_escaped;
-        in_string || !it.is_ascii_whitespace()
-    };
-    json.chars().filter(stays).collect()
+fn invalid(format: Format) -> impl Fn(String) -> RegistryError {
+    move |why| error(INVALID_SCHEMA, format!("Invalid {} schema: {why}", format.name()))
 }

@@ -1,44 +1,58 @@
-//! A schema registry with Confluent's REST API. Its responses depend only on the requests so far.
+//! A schema registry with Confluent's REST API. Its responses depend only on the requests so far, and on their times.
 //!
-//! - `api`: paths, queries and JSON bodies
-//! - `subjects`: registration, lookup and deletion of versions
-//! - `config`: compatibility levels and modes
+//! - `request`: paths, queries and JSON bodies
+//! - `api`: what each path does, and its response
+//! - `contexts`: subjects with a context, such as `:.staging:orders-value`
+//! - `subjects`: finding and deleting versions
+//! - `registration`: looking a schema up, and adding it
+//! - `compatibility`: which versions a new schema is compared with
+//! - `contract`: metadata and rules, and the GUID
+//! - `config`: configs and modes
 //! - `formats`: what the three formats have in common
-//! - `avro`, `json`, `protobuf`: validity and compatibility in each format
-//! - `proto_text`, `proto_imports`: descriptors as text, and the imports that need no reference
+//! - `document`: JSON in the spelling of Confluent's registry
+//! - `avro`, `json`, `protobuf`: validity, spelling and compatibility in each format
 //! - `error`: the error codes
 
+mod request;
 mod api;
+mod contexts;
 mod subjects;
+mod registration;
+mod compatibility;
+mod contract;
 mod config;
 mod formats;
+mod document;
 mod avro;
 mod json;
 mod protobuf;
-mod proto_text;
-mod proto_imports;
 mod error;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use apache_avro::Uuid;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-pub use self::error::RegistryError;
-use self::{config::Settings, formats::ParsedSchema};
-pub(crate) use self::{formats::guarded, proto_imports::text as known_import, protobuf::check_nesting};
+use self::{config::Settings, registration::Registration};
+pub(crate) use self::{
+    contexts::split_subject,
+    formats::{ValueSchema, avro_with_defaults, guarded},
+    protobuf::{check_nesting, known_import},
+};
+pub use self::{contract::Contract, error::RegistryError};
 
 type Result<T, E = RegistryError> = std::result::Result<T, E>;
 
 /// All subjects, schemas and settings. `trial serve` keeps its serialised form in a file.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Registry {
-    schemas: BTreeMap<u32, StoredSchema>,
-    /// The highest id so far. The id of a deleted schema is not used again.
-    last_id: u32,
     /// Each subject has at least one version.
-    subjects: BTreeMap<String, BTreeMap<i32, SubjectVersion>>,
-    /// By subject. The global settings have the empty name.
+    subjects: BTreeMap<String, BTreeMap<i32, Version>>,
+    /// Those besides the default context.
+    contexts: BTreeSet<String>,
+    /// The highest id so far, by context. The id of a deleted schema is not used again.
+    last_ids: BTreeMap<String, u32>,
+    /// By subject or context.
     settings: BTreeMap<String, Settings>,
     #[serde(skip)]
     notes: Vec<String>,
@@ -55,34 +69,44 @@ pub enum Format {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Schema {
     pub format: Format,
-    /// For Protobuf, the text of a `.proto` file or a `FileDescriptorProto` in base64.
+    /// For Protobuf, a request may have a `FileDescriptorProto` in base64.
     pub text: String,
     pub references: Vec<Reference>,
-    /// `metadata` and `ruleSet`. Clients act on them, and the registry only stores them.
-    pub contract: BTreeMap<String, Value>,
+    pub contract: Contract,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reference {
     /// The Avro type, the Protobuf import or the URL in `$ref`.
     pub name: String,
+    /// Without a context, it is in that of the schema that refers to it.
     pub subject: String,
     /// A request may say -1 for the latest.
     pub version: i32,
 }
 
+/// A schema under a subject.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct StoredSchema {
+pub struct Version {
+    pub subject: String,
+    pub number: i32,
+    /// The same for all versions with this schema in this context.
+    pub id: u32,
+    /// The same for all versions with this schema in any registry.
+    pub guid: Uuid,
     schema: Schema,
-    /// The same for all spellings of the schema.
-    canonical: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-struct SubjectVersion {
-    id: u32,
     /// Soft deleted: the id still resolves.
     deleted: bool,
+    /// When it was registered, and when it was last changed, in Unix milliseconds.
+    created: i64,
+    written: i64,
+}
+
+/// How a record names its schema.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SchemaId {
+    Number(u32),
+    Guid(Uuid),
 }
 
 impl Format {
@@ -98,34 +122,34 @@ impl Format {
 
 impl Schema {
     pub fn new(format: Format, text: impl Into<String>) -> Schema {
-        Schema { format, text: text.into(), references: Vec::new(), contract: BTreeMap::new() }
+        Schema { format, text: text.into(), references: Vec::new(), contract: Contract::default() }
     }
 }
 
 impl Registry {
-    /// Adds a version to the subject, unless it has this schema already. Returns the schema's id.
-    pub fn register(&mut self, subject: &str, schema: Schema) -> Result<u32> {
+    /// Adds a version to the subject, unless it has this schema already.
+    pub fn register(&mut self, subject: &str, schema: Schema) -> Result<Version> {
         self.notes.clear();
-        self.add_version(subject, schema, None, None)
+        Ok(self.add_version(&contexts::canonical(subject), Registration::of(schema), 0)?.version)
     }
 
-    pub fn schema(&self, id: u32) -> Option<&Schema> {
-        self.schemas.get(&id).map(|it| &it.schema)
+    /// How many ids are in use.
+    pub fn schema_count(&self) -> usize {
+        BTreeSet::from_iter(self.all_versions(true).map(|it| (it.context(), it.id))).len()
     }
 
-    /// Parses an Avro schema. It comes last, after those that it refers to.
-    pub fn avro(&self, id: u32) -> Option<Vec<apache_avro::Schema>> {
-        let schema = self.schema(id).filter(|it| it.format == Format::Avro)?;
-        let sources = self.sources(schema).ok()?;
-        formats::guarded(|| avro::for_values(&sources)).ok()
-    }
-
-    /// Compiles a Protobuf schema with its imports.
-    pub fn protobuf(&self, id: u32) -> Option<prost_reflect::FileDescriptor> {
-        match self.parse(self.schema(id)?).ok()? {
-            ParsedSchema::Protobuf(file) => Some(file),
-            _ => None,
+    /// The schemas that a record may mean. Each context has its own ids, so the subject of the record's topic decides
+    /// where it can.
+    pub(crate) fn writers(&self, id: SchemaId, subject: Option<&str>) -> Vec<&Version> {
+        let is_meant = |it: &&Version| [SchemaId::Number(it.id), SchemaId::Guid(it.guid)].contains(&id);
+        let mut all: Vec<&Version> = self.all_versions(true).filter(is_meant).collect();
+        let is_of_topic = |it: &&Version| Some(split_subject(&it.subject).1) == subject;
+        if all.iter().any(is_of_topic) {
+            all.retain(is_of_topic);
         }
+        let mut seen = BTreeSet::new();
+        all.retain(|it| seen.insert(it.guid));
+        all
     }
 
     /// What a user should know about the last request. Each note starts with `registered`, `rejected:`, `not checked:`

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use trial_services::{
-    arrivals::{Ending, Row, Rule, Rules, Search, SentInput, sign_of_pages},
+    arrivals::{Ending, RecordContent, Row, Rule, Rules, Search, SentInput, sign_of_pages},
     client::Outcome,
     http::{Request, Response},
     registry::Registry,
@@ -52,7 +52,10 @@ fn calls(bodies: &[&str]) -> Vec<Row> {
 fn topic(records: &[(u32, &[u8])]) -> Vec<Row> {
     let record = |(partition, value): &(u32, &[u8])| Row {
         partition: Some(*partition),
-        ..Row::of_record(value, &[], &Registry::default())
+        ..Row::of_record(
+            &RecordContent { value: Some(value), ..RecordContent::default() },
+            &Registry::default(),
+        )
     };
     records.iter().map(record).collect()
 }

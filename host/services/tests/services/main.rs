@@ -1,3 +1,6 @@
 //! The services without a simulation.
 
 mod arrivals;
+mod confluent;
+mod records;
+mod registry;

@@ -7,7 +7,7 @@ use std::{
     net::{Ipv4Addr, SocketAddr, TcpListener},
     path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use trial_http::{
@@ -88,7 +88,8 @@ impl RegistryStore {
     /// A change is on the disk before its response is sent. If that fails, the change is undone.
     fn handle(&mut self, request: &Request) -> Response {
         let before = (request.method != "GET").then(|| self.registry.clone());
-        let response = self.registry.handle(request);
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
+        let response = self.registry.handle(request, now);
         let notes = self.registry.take_notes();
         if let Some(before) = before.filter(|it| *it != self.registry)
             && let Err(error) = self.save()

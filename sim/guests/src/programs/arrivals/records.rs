@@ -15,7 +15,10 @@ use trial_model::{
     time::Instant,
     units::{NodeId, Offset, TopicPartition},
 };
-use trial_services::{arrivals::Row, registry::Registry};
+use trial_services::{
+    arrivals::{RecordContent, Row},
+    registry::Registry,
+};
 
 /// Whether a consumer with `read_committed` gets a record.
 #[derive(Clone, Copy, PartialEq)]
@@ -102,17 +105,20 @@ impl ProgramRecords {
                 self.has_gaps |= visibility == Visibility::Readable;
                 break;
             };
-            let headers = record.headers.iter().filter_map(|it| it.value.as_deref());
-            let metadata: Vec<&[u8]> = record.key.as_deref().into_iter().chain(headers).collect();
+            let content = RecordContent {
+                topic: scene.cluster.topic_name(partition.topic).unwrap_or_default(),
+                key: record.key.as_deref(),
+                value: record.value.as_deref(),
+                headers: record
+                    .headers
+                    .iter()
+                    .filter_map(|it| Some((&*it.key, it.value.as_deref()?)))
+                    .collect(),
+            };
+            let content = Row::of_record(&content, registry);
             let appended = appended.map(|(number, base)| (number, Offset(base.0 + nth)));
             let offset = appended.map_or(String::new(), |it| format!("@{}", it.1));
-            let (content, kind) = match &record.value {
-                Some(value) => (Row::of_record(value, &metadata, registry), ""),
-                None => {
-                    let key = record.key.as_deref().unwrap_or_default();
-                    (Row::of_tombstone(key, &metadata, registry), " (tombstone)")
-                }
-            };
+            let kind = if content.is_tombstone { " (tombstone)" } else { "" };
             let place = format!("{}{offset}{kind}", scene.cluster.called(partition));
             let row = Row { place, partition: Some(partition.partition), at: Some(sent.0), ..content };
             self.all.push(ProgramRecord { sent, node, partition, appended, visibility, row });

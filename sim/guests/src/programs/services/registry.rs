@@ -2,12 +2,14 @@
 
 use trial_model::{time::Instant, units::NodeId};
 use trial_services::{http::Request, registry::Registry};
+use trial_world::clock::EPOCH;
 
 use super::handler::{HandledRequest, Handler, RequestFate};
 
 impl Handler for Registry {
-    fn handle(&mut self, _: Instant, _: NodeId, request: &Request, _: &RequestFate) -> HandledRequest {
-        let (response, notes) = (Registry::handle(self, request), self.take_notes());
+    fn handle(&mut self, now: Instant, _: NodeId, request: &Request, _: &RequestFate) -> HandledRequest {
+        let unix_millis = EPOCH.0 + now.since(Instant::ZERO).as_millis() as i64;
+        let (response, notes) = (Registry::handle(self, request, unix_millis), self.take_notes());
         let details = notes.join("; ");
         let is_trouble = |note: &String| note.starts_with("not ") || note.starts_with("rejected");
         HandledRequest {
@@ -18,7 +20,7 @@ impl Handler for Registry {
     }
 
     fn totals(&self) -> String {
-        match (1..).take_while(|id| self.schema(*id).is_some()).count() {
+        match self.schema_count() {
             1 => ", 1 schema".into(),
             count => format!(", {count} schemas"),
         }

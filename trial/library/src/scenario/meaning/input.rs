@@ -48,6 +48,11 @@ pub fn check(it: &mut Checker<'_>, actor: &Actor, of_actor: JsonLocation<'_>) {
         ),
         _ => {}
     }
+    if input.schema_header && (schema.is_none() || input.plain || !matches!(sender.target, Target::Topic(_)))
+    {
+        let problem = "`schema_header` needs a producer with a schema";
+        it.report_at(at.key("schema_header"), problem, "it does not work with `plain`, nor for HTTP");
+    }
     if input.message.is_some() && input.protobuf.is_none() {
         it.report_at(at.key("message"), "`message` needs a Protobuf schema", "add `protobuf`");
     }

@@ -1,6 +1,17 @@
-//! The Protobuf files that a schema may import without a reference, besides `google/protobuf/`, which protox has.
+//! The Protobuf files that a schema may import without a reference.
 //!
-//! Clients bring their own copies. These only declare the names that a schema can use.
+//! Clients bring their own copies. Those outside of `google/protobuf/` only declare the names that a schema can use.
+
+use std::sync::LazyLock;
+
+use prost_reflect::prost::Message as _;
+use protox::file::{FileResolver, GoogleFileResolver};
+
+use super::{NamedFile, ProtoFile};
+
+const WELL_KNOWN: &str =
+    "any api descriptor duration empty field_mask source_context struct timestamp type wrappers";
+const OTHERS: &str = "confluent/meta confluent/type/decimal confluent/type/variant google/type/datetime google/type/phone_number";
 
 /// The message in each file of `google/type/`, and its fields. They are numbered from 1.
 const MESSAGES: [(&str, &str, &str); 11] = [
@@ -42,6 +53,25 @@ const ENUMS: [(&str, &str, &str); 3] = [
     ),
 ];
 
+pub(super) static BUILT_IN: LazyLock<Vec<NamedFile>> = LazyLock::new(|| {
+    let well_known = WELL_KNOWN.split(' ').map(|it| format!("google/protobuf/{it}"));
+    let types = MESSAGES.iter().chain(&ENUMS).map(|it| format!("google/type/{}", it.0));
+    let read = |path: String| {
+        let name = path + ".proto";
+        let file = match text(&name) {
+            Some(text) => ProtoFile::parse(&text),
+            None => {
+                let file =
+                    GoogleFileResolver::new().open_file(&name).expect("protox has the well-known types");
+                ProtoFile::from_descriptor(&file.file_descriptor_proto().encode_to_vec())
+            }
+        };
+        NamedFile { name, file: file.expect("a built-in file is valid") }
+    };
+    well_known.chain(types).chain(OTHERS.split(' ').map(Into::into)).map(read).collect()
+});
+
+/// The text of a file that protox lacks.
 pub fn text(import: &str) -> Option<String> {
     let (folder, file) = import.strip_suffix(".proto")?.rsplit_once('/')?;
     let body = match (folder, file) {
