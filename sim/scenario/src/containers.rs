@@ -1,6 +1,8 @@
 //! The images and the volumes of programs.
 
-use super::file::Program;
+use std::path::Path;
+
+use super::{Scenario, file::Program};
 
 /// An entry of `volumes`: `[SOURCE:]TARGET[:MODE]`.
 pub struct VolumeEntry<'a> {
@@ -27,6 +29,16 @@ impl<'a> VolumeEntry<'a> {
     pub fn bound(&self) -> Option<&'a str> {
         self.source.filter(|it| it.starts_with(['.', '/']))
     }
+
+    /// Whether the two may show the same file. A path that leaves the scenario's folder may lead anywhere.
+    fn overlaps(&self, other: &VolumeEntry<'_>) -> bool {
+        let Some((own, other)) = self.bound().zip(other.bound()) else {
+            return self.source.is_some() && self.source == other.source;
+        };
+        let is_unclear =
+            own.starts_with('/') != other.starts_with('/') || own.contains("..") || other.contains("..");
+        is_unclear || Path::new(own).starts_with(other) || Path::new(other).starts_with(own)
+    }
 }
 
 impl Program {
@@ -40,9 +52,54 @@ impl Program {
         self.own_disk || self.image.is_some() || !self.volumes.is_empty() || !self.tmpfs.is_empty()
     }
 
-    /// Whether other programs may see files that it writes.
-    pub fn shares_files(&self) -> bool {
-        let mut volumes = self.volumes.iter().map(|it| VolumeEntry::of(it));
-        !self.has_own_disk() || volumes.any(|it| it.source.is_some())
+    fn mounts(&self) -> impl Iterator<Item = VolumeEntry<'_>> {
+        self.volumes.iter().map(|it| VolumeEntry::of(it))
+    }
+}
+
+impl Scenario {
+    /// Whether a program may see files that another one writes, or write files that another one sees.
+    pub fn shares_files(&self, program: &Program) -> bool {
+        let is_several = program.max_count.unwrap_or(program.count) > 1;
+        let shares = |own: &VolumeEntry<'_>, other: &Program| match other.has_own_disk() {
+            true => other.mounts().any(|it| own.overlaps(&it) && (own.mode != "ro" || it.mode != "ro")),
+            false => own.bound().is_some(),
+        };
+        let others = || self.programs().filter(|it| is_several || it.name != program.name);
+        !program.has_own_disk() || program.mounts().any(|own| others().any(|other| shares(&own, other)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn programs_share_only_what_one_of_them_can_write() {
+        let shares = |own: Value, other: Value| {
+            let program = |name: &str, mut more: Value| {
+                (more["name"], more["run"]) = (json!(name), json!(["app"]));
+                json!({ "program": more })
+            };
+            let scenario = Scenario::from_json(&json!({
+                "version": 1,
+                "name": "it",
+                "topology": { "controllers": 1, "brokers": 1, "topics": [] },
+                "workload": [program("a", own), program("b", other)],
+                "phases": { "chaos": "1s" },
+            }))
+            .unwrap();
+            scenario.shares_files(scenario.programs().next().unwrap())
+        };
+        let with = |volume: &str| json!({ "volumes": [volume] });
+        assert!(shares(with("data:/a:ro"), with("data:/b")));
+        assert!(shares(with("./out/day:/a"), with("./out:/b:ro")));
+        assert!(shares(with("./out:/a:ro"), json!({})));
+        assert!(shares(json!({ "volumes": ["data:/a"], "count": 2 }), with("other:/b")));
+        assert!(!shares(with("./shared:/a:ro"), with("./shared:/b:ro")));
+        assert!(!shares(with("data:/a"), with("./data:/b")));
+        assert!(!shares(with("./a:/a"), with("./b:/b")));
     }
 }

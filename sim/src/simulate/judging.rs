@@ -145,7 +145,7 @@ fn judge_setup(scenario: &Scenario, all_nodes: &AllNodes, mut except: BTreeSet<S
             .collect(),
         jobs: programs(scenario, |it| it.job).collect(),
         only_log: programs(scenario, |it| it.prints_failures == Some(false)).collect(),
-        share_files: programs(scenario, file::Program::shares_files).collect(),
+        share_files: programs(scenario, |it| scenario.shares_files(it)).collect(),
         faulty_stubs: all_nodes
             .clients
             .iter()
@@ -167,7 +167,7 @@ fn judge_setup(scenario: &Scenario, all_nodes: &AllNodes, mut except: BTreeSet<S
 }
 
 /// The nodes of the programs that `fits` chooses.
-fn programs(scenario: &Scenario, fits: fn(&file::Program) -> bool) -> impl Iterator<Item = NodeId> {
+fn programs(scenario: &Scenario, fits: impl Fn(&file::Program) -> bool) -> impl Iterator<Item = NodeId> {
     let is_meant = move |client: &file::Client| matches!(&scenario.workload[client.actor], Actor::Program(it) if fits(it));
     scenario.all_clients().into_iter().filter(is_meant).map(|client| client.id)
 }

@@ -13,6 +13,7 @@ declare! {
     about "No container is killed by a probe, or exits, three times in a row. Every run fails if a crash loop goes on after the faults, or if a StatefulSet waits for a pod that never gets ready.";
     leads_to [];
     finds PodInCrashLoop "{node} is in a crash loop";
+    finds PodNeverReady "{node} never gets ready";
 }
 
 pub(super) fn look(_: &Requirement, run: Outcome<'_>, names: &dyn EventNames) -> Option<Violation> {
@@ -23,12 +24,13 @@ pub(super) fn usual(run: Outcome<'_>, _: &dyn EventNames) -> Option<Violation> {
     let pods = &run.scene.cluster.pods;
     let (node, it) = pods.loops.iter().min_by_key(|(_, it)| !it.is_lasting)?;
     let state = if it.is_lasting { "stays in a crash loop" } else { "was in a crash loop" };
-    let headline = match it.failures {
-        0 => format!("{node} never gets ready, and its StatefulSet waits for it"),
-        count => format!("{node} {state}: its container failed {count} times in a row"),
+    let (finding, headline) = match it.failures {
+        0 => (Finding::PodNeverReady, format!("{node} never gets ready, and its StatefulSet waits for it")),
+        count => {
+            (Finding::PodInCrashLoop, format!("{node} {state}: its container failed {count} times in a row"))
+        }
     };
-    let mut violation =
-        Violation::new(Finding::PodInCrashLoop, headline).by(*node).line(Label::Cause, it.why.clone());
+    let mut violation = Violation::new(finding, headline).by(*node).line(Label::Cause, it.why.clone());
     if it.first_why != it.why {
         violation = violation.line(Label::Earlier, it.first_why.clone());
     }
