@@ -75,6 +75,25 @@ def test_only_acknowledged_changes_survive_a_kill(tmp_path: Path) -> None:
         assert [it.ok("POST /subjects/a/versions", body)["id"] for body in (ONE, TWO)] == [1, 3]
 
 
+def test_a_file_of_format_1_opens_whole(tmp_path: Path) -> None:
+    stored = json.loads((Path(__file__).parent / "registry/format-1.json").read_text())
+    (tmp_path / "schema-registry.json").write_text(json.dumps(stored))
+    for new_id in (7, 8):
+        with serve(tmp_path) as it:
+            for subject, versions in stored["subjects"].items():
+                for number, version in versions.items():
+                    schema = stored["schemas"][str(version["id"])]["schema"]
+                    body = {"schemaType": schema["format"], "schema": schema["text"], **schema["contract"]}
+                    body["references"] = schema["references"]
+                    found = it.ok(f"POST /subjects/{subject}?deleted=true", body)
+                    assert (found["id"], found["version"]) == (version["id"], int(number))
+            assert it.ok("GET /subjects/a/versions") == [2]
+            assert it.ok("GET /config")["compatibilityLevel"] == "NONE"
+            assert it.ok("GET /mode/j") == {"mode": "READONLY"}
+            enum = {"type": "enum", "name": "E", "symbols": [f"S{new_id}"]}
+            assert it.ok("POST /subjects/new/versions", {"schema": json.dumps(enum)})["id"] == new_id
+
+
 def test_it_says_why_it_cannot_start(tmp_path: Path) -> None:
     def error(address: object) -> str:
         words = command(tmp_path, f"--schema-registry={address}")

@@ -12,6 +12,7 @@
 //! - `document`: JSON in the spelling of Confluent's registry
 //! - `avro`, `json`, `protobuf`: validity, spelling and compatibility in each format
 //! - `error`: the error codes
+//! - `stored`: the file of `trial serve`
 
 mod request;
 mod api;
@@ -27,6 +28,7 @@ mod avro;
 mod json;
 mod protobuf;
 mod error;
+mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 

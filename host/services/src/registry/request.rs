@@ -11,7 +11,7 @@ use super::{
     registration::Registration,
     subjects::LATEST,
 };
-use crate::http::Request;
+use crate::http::{Request, percent_decode};
 
 pub const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 pub const FORMATS: [Format; 3] = [Format::Json, Format::Protobuf, Format::Avro];
@@ -165,17 +165,4 @@ pub fn version_number(text: &str) -> Result<i32> {
     number.filter(|it| *it > 0 || *it == LATEST).ok_or_else(|| {
         error(INVALID_VERSION, format!("Invalid version '{text}': expected 1 to {}, or latest", i32::MAX))
     })
-}
-
-pub fn percent_decode(text: &str) -> String {
-    let mut pieces = text.split('%');
-    let mut bytes = Vec::from(pieces.next().unwrap_or_default());
-    for piece in pieces {
-        let escaped =
-            piece.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
-        let (byte, rest) = escaped.unwrap_or((b'%', piece));
-        bytes.push(byte);
-        bytes.extend(rest.bytes());
-    }
-    String::from_utf8_lossy(&bytes).into()
 }

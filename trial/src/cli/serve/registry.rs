@@ -45,7 +45,7 @@ impl RegistryServer {
     ) -> Result<RegistryServer, String> {
         let file = data.join("schema-registry.json");
         let registry = match fs::read(&file) {
-            Ok(bytes) => serde_json::from_slice(&bytes)
+            Ok(bytes) => Registry::from_stored(&bytes)
                 .map_err(|why| format!("{} is damaged: {}", file.shown(), printable(&why.to_string())))?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Registry::default(),
             Err(error) => return Err(format!("{}: {error}", file.shown())),

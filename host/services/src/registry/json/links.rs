@@ -1,7 +1,7 @@
 //! Finds what a `$ref` points to, among a schema and its references. Nothing is downloaded.
 
 use super::JsonSchema;
-use crate::registry::{document::Json, request::percent_decode};
+use crate::{http::percent_decode, registry::document::Json};
 
 /// A subschema, and the URL that its relative references count from.
 #[derive(Clone)]
