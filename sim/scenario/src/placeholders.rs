@@ -1,33 +1,27 @@
-//! The placeholders in a program's commands and variables, such as `{name}`. `{{name}}` stands for the text `{name}`.
+//! The placeholders in a program's commands and variables, such as `{name}`. `{literal:name}` stands for the text `{name}`.
 
 use std::ops::Range;
 
 /// The placeholders that every program has.
 pub const COMMON: [&str; 3] = ["bootstrap", "name", "nth"];
 const OF_SECURITY: [&str; 3] = ["security", "user", "password"];
+const LITERAL: &str = "literal:";
 
 /// A word in braces that a scenario does not take for plain text.
 struct Occurrence<'a> {
-    /// With one pair of braces.
+    /// With its braces.
     bytes: Range<usize>,
     name: &'a str,
-    /// Whether a further pair of braces is around it.
-    is_escaped: bool,
 }
 
 fn occurrences(text: &str) -> impl Iterator<Item = Occurrence<'_>> {
-    let core = text.trim_start_matches('{').trim_end_matches('}');
-    let is_near_miss = text.starts_with('{') && is_misspelled(core);
     text.match_indices('{').filter_map(move |(start, _)| {
         let rest = &text[start + 1..];
         let (name, after) = rest.split_at(rest.find(['{', '}'])?);
-        let after = after.strip_prefix('}')?;
-        let is_known = COMMON.contains(&name) || OF_SECURITY.contains(&name) || name.starts_with("env:");
-        (is_known || is_near_miss).then(|| Occurrence {
-            bytes: start..text.len() - after.len(),
-            name,
-            is_escaped: text[..start].ends_with('{') && after.starts_with('}'),
-        })
+        let bytes = start..text.len() - after.strip_prefix('}')?.len();
+        let core = name.trim_start_matches(LITERAL);
+        let is_known = COMMON.contains(&core) || OF_SECURITY.contains(&core) || core.starts_with("env:");
+        (is_known || bytes.len() == text.len() && is_misspelled(core)).then_some(Occurrence { bytes, name })
     })
 }
 
@@ -44,15 +38,18 @@ pub fn misspelled(text: &str) -> Option<&str> {
 
 /// The names of the placeholders of a text, such as `nth` and `env:TOKEN`.
 pub fn named_in(text: &str) -> impl Iterator<Item = &str> {
-    occurrences(text).filter(|it| !it.is_escaped).map(|it| it.name)
+    occurrences(text).map(|it| it.name).filter(|name| !name.starts_with(LITERAL))
 }
 
 /// The text with the values of its placeholders. One without a value stays, and so do the braces in a value.
 pub fn filled<'v>(text: &str, value_of: impl Fn(&str) -> Option<&'v str>) -> String {
     let (mut out, mut done) = (String::new(), 0);
-    for Occurrence { bytes, name, is_escaped } in occurrences(text) {
+    for Occurrence { bytes, name } in occurrences(text) {
         out += &text[done..bytes.start];
-        out += if is_escaped { name } else { value_of(name).unwrap_or(&text[bytes.clone()]) };
+        match name.strip_prefix(LITERAL) {
+            Some(word) => out.extend(["{", word, "}"]),
+            None => out += value_of(name).unwrap_or(&text[bytes.clone()]),
+        }
         done = bytes.end;
     }
     out + &text[done..]
@@ -61,9 +58,34 @@ pub fn filled<'v>(text: &str, value_of: impl Fn(&str) -> Option<&'v str>) -> Str
 /// What a scenario must have, so that a program gets exactly this text.
 pub fn escaped(text: &str) -> String {
     let (mut out, mut done) = (String::new(), 0);
-    for Occurrence { bytes, .. } in occurrences(text) {
-        out.extend([&text[done..bytes.start], "{", &text[bytes.clone()], "}"]);
+    for Occurrence { bytes, name } in occurrences(text) {
+        out.extend([&text[done..bytes.start], "{", LITERAL, name, "}"]);
         done = bytes.end;
     }
     out + &text[done..]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of_app(text: &str) -> String {
+        filled(text, |name| (name == "name").then_some("app"))
+    }
+
+    #[test]
+    fn escaped_text_arrives_as_it_is() {
+        for text in ["{asctime} {name}", "{{name}}", "{literal:name}", "{nmae}", "{env:A}", "{literal:>9}"] {
+            let written = escaped(text);
+            assert_eq!((of_app(&written).as_str(), named_in(&written).count()), (text, 0));
+        }
+    }
+
+    #[test]
+    fn other_braces_stay() {
+        assert_eq!(
+            of_app("orders:{{name}} {{user}} {{date}} {literal:x}"),
+            "orders:{app} {{user}} {{date}} {literal:x}"
+        );
+    }
 }

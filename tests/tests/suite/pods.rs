@@ -224,6 +224,14 @@ fn ordered_ready_creates_each_pod_when_the_earlier_ones_are_available() {
 }
 
 #[test]
+fn the_first_pods_count_as_available_from_the_start() {
+    let one = json!({ "shutdown": { "node": "broker-3" } });
+    let set =
+        json!({ "topology/combined": 0, "topology/pods/brokers/min_ready": "300s", "faults/0/do": one });
+    assert!(run("ordered-ready", set, &[]).1.with("pod.spare").is_empty());
+}
+
+#[test]
 fn pods_outlive_a_short_power_loss_and_need_no_order() {
     let power = json!({ "crash": { "node": "all:brokers", "lose_unsynced": true } });
     let set = |lasts: &str| json!({ "faults/0/do": power, "faults/0/for": lasts, "phases/chaos": "400s", "workload": [] });

@@ -1,5 +1,7 @@
 //! A command beside a program, such as a probe. What it says to brokers is not the program's conversation.
 
+use std::collections::BTreeMap;
+
 use trial_judge::wire::WireFact;
 use trial_model::{event::Event, machine::Effects, printable::printable};
 use trial_programs::{ExecId, SocketId, Sockets, Stage, Trouble};
@@ -11,10 +13,17 @@ impl Guest {
     /// A text with the values of its placeholders.
     pub fn filled(&self, text: &str) -> String {
         let password = self.connections.keys.as_ref().map(Keys::password);
-        placeholders::filled(text, |name| match name {
-            "password" => password.as_deref(),
-            _ => self.placeholders.get(name).map(String::as_str),
-        })
+        let values = self.placeholders.iter().map(|(name, value)| (name.as_str(), self.with_password(value)));
+        let values: BTreeMap<&str, String> = values.chain(password.map(|it| ("password", it))).collect();
+        placeholders::filled(text, |name| values.get(name).map(String::as_str))
+    }
+
+    /// The value of a variable from outside the scenario, such as a JAAS line in `env_file`. It has only this placeholder.
+    pub fn with_password(&self, value: &str) -> String {
+        match &self.connections.keys {
+            Some(keys) => value.replace("{password}", &keys.password()),
+            None => value.into(),
+        }
     }
 
     /// Starts a command on the program's machine. It runs from the guest's next step on. Fails with a sentence.

@@ -429,6 +429,7 @@ impl Guest {
             let seed = Rng::named(self.seed, &format!("{}/life/{}", self.launch.name, self.lives)).next_u64();
             if self.connections.keys.is_some() {
                 let mut launch = self.launch.clone();
+                launch.environment.values_mut().for_each(|it| *it = self.with_password(it));
                 launch.run = self.written_run.iter().map(|it| self.filled(it)).collect();
                 launch
                     .environment

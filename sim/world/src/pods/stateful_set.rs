@@ -28,7 +28,7 @@ impl Kubernetes {
     /// The pod for which the creation of `server` has to wait.
     pub(super) fn blocker_of(&self, server: &Server, now: Instant) -> Option<&Server> {
         let mut earlier = self.set_of(server.node).filter(|it| it.node < server.node);
-        earlier.find(|it| !it.is_available(now)).filter(|_| self.is_ordered(server))
+        earlier.find(|it| !it.is_available(now) && !it.is_warming_up(now)).filter(|_| self.is_ordered(server))
     }
 
     /// Creates the deleted pods whose turn it is.

@@ -112,6 +112,9 @@ fn broken_runs(
         }
         let seed = campaign_seed(scenario, campaign.base, 0);
         let of_first_family = calm_branch(plan, scenario, seed);
+        if !plan.has_cpu_time(0) {
+            continue;
+        }
         meter::enter(Phase::FirstRun);
         let mut proposal = Proposal {
             index: campaign.shard.index(broken.len() as u64),
@@ -167,6 +170,8 @@ fn calm_branch(plan: &Plan, scenario: &Scenario, seed: u64) -> Option<Scenario> 
     branch_time(seed).filter(|_| scenario.explores())?;
     meter::enter(Phase::Learning);
     let usage = usage_within(scenario, plan.campaign.limits.run)?;
+    // Without any request, the stack has probably not started.
+    usage.programs.iter().find(|it| !it.requests.is_empty())?;
     let drawn = planner::plan(scenario, &usage, seed);
     let mut calm = Scenario { faults: Vec::new(), phases: scenario.phases, ..drawn };
     calm.remove_stub_faults();

@@ -57,7 +57,7 @@ impl<'a> ProtoParser<'a> {
             } else if self.keyword("import") {
                 let (is_public, is_weak) = (self.keyword("public"), self.keyword("weak"));
                 let list = if is_public { &mut file.public_imports } else { &mut file.imports };
-                list.extend(Some(self.string()?).filter(|_| !is_weak));
+                list.extend((!is_weak).then_some(self.string()?));
                 self.expect(';')?;
             } else if self.keyword("service") {
                 file.services.push(self.service()?);

@@ -47,6 +47,8 @@ const STORM: u32 = 60;
 
 /// What this process has learned, by the scenario of the run.
 static KNOWN: Mutex<Vec<(Scenario, Arc<Usage>)>> = Mutex::new(Vec::new());
+/// The runs that it has given up, with their limits of real time.
+static GIVEN_UP: Mutex<Vec<(Scenario, Duration)>> = Mutex::new(Vec::new());
 
 pub(super) fn lock<T>(it: &Mutex<T>) -> MutexGuard<'_, T> {
     it.lock().unwrap_or_else(PoisonError::into_inner)
@@ -77,6 +79,9 @@ pub(crate) fn usage_within(scenario: &Scenario, limit: Duration) -> Option<Arc<U
 }
 
 fn learn(probe: &Scenario, rolls: Duration, stops: Duration, limit: Duration) -> Option<(Usage, Run)> {
+    if lock(&GIVEN_UP).iter().any(|it| it.0 == *probe && it.1 >= limit) {
+        return None;
+    }
     let began = RealTime::now();
     let goes_on = move || began.elapsed() < limit && !crate::interrupt::interrupted();
     let learner = Arc::new(Mutex::new(Learner::new(probe, rolls, stops)));
@@ -92,6 +97,9 @@ fn learn(probe: &Scenario, rolls: Duration, stops: Duration, limit: Duration) ->
         run.programs.threads.retain(|it| it.2 < until);
     }
     let usage = lock(&learner).finish(probe, &run);
+    if began.elapsed() >= limit {
+        lock(&GIVEN_UP).push((probe.clone(), limit));
+    }
     goes_on().then_some((usage, run))
 }
 

@@ -171,7 +171,6 @@ pub fn shrink(
         .as_ref()
         .is_some_and(|wanted| last.violations.iter().all(|it| it.identity() != *wanted))
     {
-        let limits = Limits { time: limits.time.map(|it| it.saturating_sub(began.elapsed())), ..limits };
         return shrink(scenario, limits, &ShrinkOptions { takes_shortcuts: false, ..wishes.clone() }, tell);
     }
     describe(&mut shrunk.scenario, scenario.seed.unwrap_or(Seed(1)), &last);
@@ -192,16 +191,13 @@ pub fn reduce(
     let mut before = written_out(scenario, seed.0);
     before.seed = Some(seed);
     before.schema = None;
-    let kept_of = |scenario: &Scenario| {
-        KeptParts::new(&serde_json::to_value(scenario).unwrap_or_default(), &wishes.keep)
-            .map_err(Refusal::Keep)
-    };
-    kept_of(&before)?;
+    let written = serde_json::to_value(&before).unwrap_or_default();
+    let kept = KeptParts::new(&written, &wishes.keep).map_err(Refusal::Keep)?;
     let first = first.unwrap_or_else(|| RunFacts::of(&simulate(&before, seed.0, options(true))));
     let FirstViolation { signature, identity, is_of_safety, noticed, misses_input, .. } =
         first.violation.clone().ok_or(Refusal::Passes)?;
-    let is_hasty = wishes.takes_shortcuts && misses_input && waits::shorten(&mut before);
-    let kept = kept_of(&before)?;
+    let is_hasty =
+        wishes.takes_shortcuts && misses_input && wishes.keep.is_empty() && waits::shorten(&mut before);
     let rest = wishes.rest.unwrap_or_else(|| Rest::by_default(&before, signature.check()));
     // Candidates then need not run beyond the chaos phase, if its end is known in advance.
     let in_chaos = is_of_safety && !before.waits_for_stack() && noticed < before.phases.chaos.nanos();
@@ -230,7 +226,15 @@ pub fn reduce(
     let (took, runs) = (shrinker.elapsed(), u32::try_from(shrinker.runs() - 1).unwrap_or(u32::MAX).max(1));
     let is_slow = limits.time.is_some_and(|time| took + took / runs * WORTH > time);
     let (mut of_original, mut of_result) = ((0, 0), (0, 0));
-    if !(wishes.ends_if_slow && is_slow) {
+    let mut goes_on = !(wishes.ends_if_slow && is_slow);
+    if is_hasty {
+        let mut patient = now.clone();
+        waits::restore(&mut patient);
+        waits::restore(&mut before);
+        goes_on = goes_on && shrinker.adopt(&mut now, patient.clone());
+        now = patient;
+    }
+    if goes_on {
         shrinker.doing("strength");
         shrinker.go_on_until(MEASURED);
         of_original = shrinker.strength(&before);
@@ -244,10 +248,6 @@ pub fn reduce(
     }
     if of_result.1 > 0 {
         now.origin.get_or_insert_default().strength = Some([of_result.0 as u64, of_result.1 as u64]);
-    }
-    if is_hasty {
-        waits::restore(&mut now);
-        waits::restore(&mut before);
     }
     Ok(Shrunk {
         scenario: now,

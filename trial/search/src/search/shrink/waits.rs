@@ -1,4 +1,4 @@
-//! Lets candidates wait one minute for a missing input, in place of eleven. The last run has the whole wait.
+//! Lets the first passes wait one minute for a missing input, in place of eleven. All later runs have the whole wait.
 
 use std::time::Duration;
 
