@@ -14,6 +14,7 @@ from composing import Project
 JAR = "/trial/work/app/target/orders.jar"
 MAVEN = "FROM maven:3 AS build\nWORKDIR /src\nCOPY app .\nRUN mvn -q package\n"
 JRE = "FROM eclipse-temurin:25-jre\nWORKDIR /app\n"
+STAGE = "FROM debian AS b\nWORKDIR /src\nCOPY . .\n"
 LAUNCHER = "org.springframework.boot.loader.launch.JarLauncher"
 
 
@@ -162,6 +163,8 @@ def test_the_jar_runs_in_place_of_its_layers(project: Project, dockerfile: str, 
         (f"{JRE}ADD https://example.com/agent.jar .\nCMD true", {}, "`curl -fLo agent.jar https://example.com/agent"),
         (f"{JRE}COPY --from=some/agent /agent.jar .\nCMD true", {}, "(docker create some/agent x)"),
         (f"FROM some/agent AS a\n{JRE}COPY --from=a /a.jar .\nCMD true", {}, "(docker create some/agent x)"),
+        (f'{JRE}COPY --from=a;b ["/c d.jar", "."]\nCMD true', {}, r'create a\;b x)":/c\ d.jar c\ d.jar`'),
+        (f'{JRE}ADD ["-a;b*.tar", "lib"]\nCMD true', {}, r"tar -xf ./-a\;b*.tar -C ./-a\;b.unpacked`"),
         (f"{JRE}COPY a .\nRUN if test -n $A; then cp a b; fi\nCMD true", {"a": ""}, "type `cp a b`"),
         (f"{JRE}RUN ./generate --all\nCMD true", {}, "the effect of Dockerfile line 3"),
         (f"{JRE}FETCH it\nCMD true", {}, "line 3 is not read: there is no instruction FETCH"),
@@ -200,6 +203,60 @@ def test_what_is_missing_is_named(project: Project, dockerfile: str, files: dict
     assert len(told) == 1 and line in told[0], told
 
 
+@pytest.mark.parametrize(
+    ("line", "source", "is_missing"),
+    [
+        ("sed -i s/localhost/kafka/ conf/app.conf", "/src/conf/app.conf", True),
+        ("sed -i s/localhost/kafka/ conf/*.conf", "/src/conf/app.conf", True),
+        ("sed -i s/localhost/kafka/ conf/app.conf", "/src/conf", True),
+        ("mkdir /out && protoc --python_out=/out a.proto", "/out", True),
+        ("pip install -U pip && protoc --python_out=/out a.proto", "/out", True),
+        ("mkdir /out && make install DESTDIR=/out", "/out", True),
+        ("sed -i s/localhost/kafka/ other.conf", "/src/conf/app.conf", False),
+    ],
+)
+def test_a_copy_takes_along_what_its_stage_has_done(project: Project, line: str, source: str, is_missing: bool) -> None:
+    dockerfile = f"{STAGE}RUN {line}\n{JRE}COPY --from=b {source} taken\nCMD true"
+    told = needs(project, dockerfile, {"conf/app.conf": "localhost"})
+    assert [it.split(",")[0] for it in told] == (["the effect of Dockerfile line 4"] if is_missing else [])
+
+
+def test_a_name_that_ends_in_rc_is_no_setting_of_the_system(project: Project) -> None:
+    dockerfile = "FROM node\nWORKDIR /usr/src/app\nCOPY . .\nRUN cp prod.js src/ && cp prod.babelrc .babelrc\nCMD true"
+    assert needs(project, dockerfile, {"prod.js": "", "prod.babelrc": "", "src/main.js": ""}) == []
+    volumes = ["./prod.babelrc:/trial/work/.babelrc", "./prod.js:/trial/work/src/prod.js"]
+    assert sorted(project.nodes()["app"]["volumes"]) == volumes
+
+
+def test_a_volume_stays_read_only_at_its_path_in_the_image(project: Project) -> None:
+    files = {"Dockerfile": f"{JRE}COPY . .\nCMD true", "settings.conf": "data=/app/data"}
+    project.write('  app: { build: ., volumes: ["data:/app/data:ro"] }\nvolumes: { data: }', files).new("--stack")
+    assert {"data:/app/data:ro", "data:/trial/work/data:ro"} <= set(project.nodes()["app"]["volumes"])
+
+
+@pytest.mark.parametrize(
+    ("start", "error"),
+    [("true", "copies at most 5000 separate paths"), (f"echo {'a' * 20_000} > a", "writes at most 16 MiB of text")],
+    ids=["paths", "text"],
+)
+def test_a_stage_that_doubles_itself_is_rejected(project: Project, start: str, error: str) -> None:
+    project.limit = 60
+    dockerfile = f"{STAGE}CMD true\nRUN {start} && cp -r {'. ' * 30}sub/"
+    assert error in project.write("  app: { build: . }", {"Dockerfile": dockerfile}).new("--stack", code=2)
+
+
+def test_an_interpreter_of_the_project_is_not_run(project: Project) -> None:
+    pythons = ["bin/python", ".venv/bin/python"]
+    files = dict.fromkeys(pythons, "#!/bin/sh\ntouch ran")
+    files |= {".venv/pyvenv.cfg": "", ".venv/lib/python3.15/site-packages/own-1.dist-info/METADATA": ""}
+    project.write("", files)
+    for python in pythons:
+        (project.folder / python).chmod(0o755)
+    project.env["PATH"] = f"bin:{project.folder}/.venv/bin:{os.environ['PATH']}"
+    [line] = needs(project, "FROM python\nRUN pip install own pytest\nCMD true")
+    assert line.startswith("the Python packages pytest, for") and not (project.folder / "ran").exists()
+
+
 def test_the_typed_line_supplies_what_is_missing_and_each_service_gets_its_own_binary(project: Project) -> None:
     dockerfile = """\
 FROM golang AS build
@@ -236,6 +293,30 @@ def test_a_secret_argument_is_not_printed(project: Project) -> None:
     files = {"Dockerfile": "FROM debian\nARG TOKEN\nRUN register $TOKEN\nCMD true", ".env": "TOKEN=hush-7Xy9"}
     told = project.write('  app: { build: { args: ["TOKEN=${TOKEN}"] } }', files).new("--stack")
     assert "type `register " in told and "hush" not in told
+
+
+@pytest.mark.parametrize("option", ["--repository https://ci:$TOKEN@repo/main", "--arch $TOKEN"])
+def test_the_note_about_system_packages_has_no_secret(project: Project, option: str) -> None:
+    files = {"Dockerfile": f"FROM alpine\nARG TOKEN\nRUN apk add {option} librdkafka\nCMD true"}
+    told = project.write("  app: { build: { args: [TOKEN] } }", files | {".env": "TOKEN=hush-7Xy9"}).new("--stack")
+    told += (project.folder / "shop.scenario.json").read_text()
+    assert "librdkafka" in told and "hush" not in told and "https://ci" not in told
+
+
+@pytest.mark.parametrize(
+    ("arguments", "lines"),
+    [
+        ("NPM_TOKEN: hush-7Xy9", "ARG NPM_TOKEN"),
+        ("", "ARG NPM_TOKEN=hush-7Xy9"),
+        ("", "ENV NPM_TOKEN=hush-7Xy9"),
+    ],
+)
+def test_a_literal_secret_of_a_build_is_hidden(project: Project, arguments: str, lines: str) -> None:
+    uses = "RUN register $NPM_TOKEN\nENV JAVA_OPTS=-Dk=$NPM_TOKEN\nENV NPM_TOKEN=\nCMD true"
+    files = {"Dockerfile": f"FROM debian\n{lines}\n{uses}"}
+    told = project.write(f"  app: {{ build: {{ args: {{ {arguments} }} }} }}", files).new("--stack")
+    assert "type `register " in told and "hush" not in told + (project.folder / "shop.scenario.json").read_text()
+    assert 'JAVA_OPTS="-Dk=hush-7Xy9"' in (project.folder / "shop.stack/secrets/app.env").read_text()
 
 
 def test_a_database_behind_a_wrapper_gets_its_recipe(project: Project) -> None:

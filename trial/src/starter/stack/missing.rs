@@ -32,7 +32,7 @@ impl Stack<'_> {
         let in_directory = |steps: &[&BuildStep]| {
             let lines = steps.iter().map(|step| match &step.words[..] {
                 [shell, flag, line] if shell == "sh" && flag == "-c" => line.clone(),
-                [words @ .., sign, file] if sign.starts_with('>') => {
+                [words @ .., sign, file] if matches!(sign.as_str(), ">" | ">>") => {
                     format!("{} {sign} {}", shell_line(words), quoted(file))
                 }
                 words => shell_line(words),

@@ -139,9 +139,9 @@ pub fn describe(
     stack.note_system_packages();
     let topics = Vec::from_iter(cluster.topics.iter().map(|it| it.name.clone()));
     let mut scenario = stack.topology(cluster, request.inputs)?;
-    stack.hide_secrets(topics);
-    stack.prepare_databases();
     scenario.notes.splice(..0, std::mem::take(&mut stack.notes));
+    stack.hide_secrets(topics, &mut scenario.notes);
+    stack.prepare_databases();
     scenario.text = text::scenario(request, &stack, &scenario);
     let services = stack.members.iter().map(Member::line).collect();
     let files = stack.files.into_iter().map(|(name, text)| (place.join(name), text)).collect();

@@ -172,8 +172,8 @@ impl Stack<'_> {
         let named =
             service.volumes.iter().filter(|(target, _)| is_aliased && is_near(target.as_ref(), layout));
         all.extend(named.filter_map(|(target, volume)| match volume {
-            ComposeVolume::Named(name, _) if !target.ends_with("node_modules") => {
-                Some(format!("{name}:{target}"))
+            ComposeVolume::Named(name, is_read_only) if !target.ends_with("node_modules") => {
+                Some(format!("{name}:{target}{}", if *is_read_only { ":ro" } else { "" }))
             }
             _ => None,
         }));

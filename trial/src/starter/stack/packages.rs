@@ -2,15 +2,21 @@
 
 use std::{
     collections::BTreeSet,
+    io,
     path::{Path, PathBuf},
     process::{Command, Stdio},
-    sync::OnceLock,
+    sync::{OnceLock, mpsc},
+    thread,
+    time::Duration,
 };
 
 use serde_json::Value;
 use trial_serve::existing::stack::{Language, PackageInstall, names_in};
 
-use super::local::{Layout, directory_of};
+use super::local::{Folder, Layout, small_text};
+
+/// How long Python may take to print its search path.
+const TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// `run` is the service's command.
 pub fn lacking(install: &PackageInstall, run: &[String], layout: &Layout<'_>) -> BTreeSet<String> {
@@ -54,7 +60,7 @@ fn distributions(directory: &Path) -> Vec<String> {
     names_in(directory).iter().filter_map(name).collect()
 }
 
-/// Where the Python of a command finds packages. An interpreter among the project's files is not run.
+/// Where the Python of a command finds packages. An interpreter of the project or of a virtual environment is not run.
 fn search_path(run: &[String], layout: &Layout<'_>) -> Vec<PathBuf> {
     static OF_MACHINE: OnceLock<Vec<PathBuf>> = OnceLock::new();
     let words = Vec::from_iter(run.iter().flat_map(|it| it.split_whitespace()));
@@ -62,19 +68,57 @@ fn search_path(run: &[String], layout: &Layout<'_>) -> Vec<PathBuf> {
         words.iter().filter(|it| it.contains("bin/")).filter_map(|it| Some(layout.real(it).parent()?.into()));
     let managed =
         words.iter().any(|it| ["uv", "poetry", "pdm"].contains(it)).then(|| layout.home.join(".venv/bin"));
-    let mut folders = programs.chain(layout.own_path.iter().map(|it| layout.real(it))).chain(managed);
-    if let Some(bin) = folders.find(|it: &PathBuf| it.with_file_name("pyvenv.cfg").is_file()) {
+    let pythons = interpreters(layout.folder);
+    let activated = pythons.first().and_then(|it| it.parent()).map(Path::to_path_buf);
+    let mut folders =
+        programs.chain(layout.own_path.iter().map(|it| layout.real(it))).chain(managed).chain(activated);
+    let mut all = Vec::new();
+    if let Some(bin) = folders.find(|it: &PathBuf| is_virtual(it)) {
         let lib = bin.with_file_name("lib");
-        return names_in(&lib).iter().map(|it| lib.join(it).join("site-packages")).collect();
+        all.extend(names_in(&lib).iter().map(|it| lib.join(it).join("site-packages")));
+        let settings = small_text(&bin.with_file_name("pyvenv.cfg")).unwrap_or_default();
+        if !settings.replace(' ', "").contains("include-system-site-packages=true") {
+            return all;
+        }
     }
-    let ask = || {
-        let python = ["python", "python3"].into_iter().find_map(|it| Some(directory_of(it)?.join(it)))?;
-        let mut command = Command::new(python);
-        let output = command
-            .args(["-I", "-c", "import sys; print(*sys.path, sep='\\n')"])
-            .stdin(Stdio::null())
-            .output();
-        Some(String::from_utf8_lossy(&output.ok()?.stdout).lines().map(PathBuf::from).collect())
-    };
-    OF_MACHINE.get_or_init(|| ask().unwrap_or_default()).clone()
+    let python = pythons.iter().find(|it| !it.parent().is_some_and(is_virtual));
+    let ask = || python.and_then(|it| ask_for_search_path(it)).unwrap_or_default();
+    all.extend(OF_MACHINE.get_or_init(ask).iter().cloned());
+    all
+}
+
+/// Whether a directory is the `bin` of a virtual environment.
+fn is_virtual(bin: &Path) -> bool {
+    bin.with_file_name("pyvenv.cfg").is_file()
+}
+
+/// The interpreters on the user's `PATH`. One among the project's files counts only if it is in a virtual environment.
+fn interpreters(folder: &Folder) -> Vec<PathBuf> {
+    let is_of_project = |path: &Path| path.canonicalize().is_ok_and(|it| it.starts_with(&folder.root));
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let mut all = Vec::new();
+    for name in ["python", "python3"] {
+        for bin in std::env::split_paths(&path).map(|it| folder.absolute(&it)) {
+            let python = bin.join(name);
+            if python.is_file() && (is_virtual(&bin) || !is_of_project(&bin) && !is_of_project(&python)) {
+                all.push(python);
+            }
+        }
+    }
+    all
+}
+
+/// Runs an interpreter, and returns its `sys.path`. `None` if it fails, or takes longer than `TIME_LIMIT`.
+fn ask_for_search_path(python: &Path) -> Option<Vec<PathBuf>> {
+    let mut command = Command::new(python);
+    command.args(["-I", "-c", "import sys; print(*sys.path, sep='\\n')"]);
+    let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
+    let (sender, receiver) = mpsc::channel::<Option<String>>();
+    let output = child.stdout.take();
+    thread::spawn(move || sender.send(output.and_then(|it| io::read_to_string(it).ok())));
+    let text = receiver.recv_timeout(TIME_LIMIT).ok().flatten();
+    // It may have exited already.
+    let _ = child.kill();
+    let _ = child.wait();
+    Some(text?.lines().map(PathBuf::from).collect())
 }

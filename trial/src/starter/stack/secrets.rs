@@ -1,7 +1,7 @@
 //! Keeps secrets out of a scenario. They go to a file of variables for each program and sender, which git ignores.
 //!
 //! All that comes from `.env`, `env_file` or the shell goes there, and the text of `--header`. So does a literal of the compose
-//! file or of an option that is named like a secret, or stands where a password does.
+//! file, of a Dockerfile or of an option that is named like a secret, or stands where a password does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,13 +25,15 @@ const FORMAT_HEADERS: [&str; 5] =
     ["accept", "accept-encoding", "accept-language", "content-encoding", "content-type"];
 
 impl Stack<'_> {
-    /// `topics` are those of the compose file.
-    pub(super) fn hide_secrets(&mut self, topics: Vec<String>) {
+    /// `topics` are those of the compose file. `notes` are all those of the scenario.
+    pub(super) fn hide_secrets(&mut self, topics: Vec<String>, notes: &mut [String]) {
         let options = self.options;
         let typed = options.topic.iter().chain(options.feed.first()).chain(&options.arrives_topic);
         let typed = typed.filter_map(|it| it.split(':').next()).map(String::from);
         let hosts = self.members.iter().flat_map(|it| it.hosts.iter().chain([&it.name])).cloned();
-        let secrets = ProjectSecrets::of(self.services, &PublicNames::new(typed.chain(hosts).chain(topics)));
+        let public = PublicNames::new(typed.chain(hosts).chain(topics));
+        let secrets = ProjectSecrets::of(self.services, &public);
+        secrets.mask_notes(notes, &public);
         let mut files: BTreeMap<String, VariableFile> = BTreeMap::new();
         for member in &mut self.members {
             let service = self.services.iter().find(|it| it.name == member.name);
@@ -79,6 +81,11 @@ fn escape_variables(member: &mut Member, service: &ComposeService, typed: &str) 
             *value = placeholders::escaped(value);
         }
     }
+}
+
+/// The names and values of `build.args`, `ARG` and `ENV`.
+fn build_variables(service: &ComposeService) -> impl Iterator<Item = (&String, &String)> {
+    service.dockerfile.iter().flat_map(|it| &it.assigned).map(|it| (&it.0, &it.1))
 }
 
 /// The content of an `env_file`.
@@ -132,6 +139,27 @@ impl HiddenText<'_> {
     }
 }
 
+/// Puts a placeholder in the place of each value of `all`, and adds the value to `file`. The longest value comes first in `all`.
+///
+/// A placeholder begins with the character 0 instead of `{`. No command has that character, and it is not escaped.
+fn with_placeholders(text: &str, all: &[HiddenText<'_>], file: &mut VariableFile) -> String {
+    let (mut masked, mut rest) = (String::new(), text);
+    while let Some((at, hidden)) =
+        all.iter().filter_map(|it| Some((it.position_in(rest)?, it))).min_by_key(|(at, _)| *at)
+    {
+        let (mut start, mut end) = (at, at + hidden.value.len());
+        // Braces around a placeholder would escape it, so they become a part of the value.
+        while rest[..start].ends_with('{') && rest[end..].starts_with('}') {
+            (start, end) = (start - 1, end + 1);
+            file.add_foreign(hidden.name, hidden.value);
+        }
+        masked += &rest[..start];
+        masked += &file.add_foreign(hidden.name, &rest[start..end]).replacen('{', "\0", 1);
+        rest = &rest[end..];
+    }
+    masked + rest
+}
+
 struct ProjectSecrets<'a> {
     /// The values that are hidden wherever they stand, each with the name of its variable.
     known: BTreeMap<&'a str, &'a str>,
@@ -143,7 +171,10 @@ impl<'a> ProjectSecrets<'a> {
     fn of(services: &'a [ComposeService], public: &PublicNames) -> ProjectSecrets<'a> {
         let borrowed = |(name, value): (&'a String, &'a String)| (name.as_str(), value.as_str());
         let outside: BTreeSet<_> = services.iter().flat_map(|it| &it.outside).map(borrowed).collect();
-        let all = || services.iter().flat_map(|it| it.outside.iter().chain(&it.environment)).map(borrowed);
+        let all = || {
+            let of_compose = services.iter().flat_map(|it| it.outside.iter().chain(&it.environment));
+            of_compose.chain(services.iter().flat_map(build_variables)).map(borrowed)
+        };
         // A password such as `postgres` is also the name of a user or a host, which the scenario shows anyway.
         let is_name = |name: &str| ["USER", "USERNAME", "DB", "DATABASE"].iter().any(|it| name.ends_with(it));
         let mut names =
@@ -187,9 +218,8 @@ impl<'a> ProjectSecrets<'a> {
             _ => None,
         });
         let texts: Vec<String> = configs.chain(file.0.values()).cloned().collect();
-        for (name, value) in
-            service.outside.iter().filter(|(_, value)| self.known.contains_key(value.as_str()))
-        {
+        let parts = service.outside.iter().chain(build_variables(service));
+        for (name, value) in parts.filter(|(_, value)| self.known.contains_key(value.as_str())) {
             if texts.iter().any(|it| it.contains(value)) && !file.0.values().any(|it| it == value) {
                 file.add_foreign(name, value);
             }
@@ -232,24 +262,18 @@ impl<'a> ProjectSecrets<'a> {
         all.retain(|it| !it.value.is_empty());
         all.sort_by_key(|it| std::cmp::Reverse(it.value.len()));
         for word in words {
-            let (mut masked, mut rest) = (String::new(), word.as_str());
-            while let Some((at, hidden)) =
-                all.iter().filter_map(|it| Some((it.position_in(rest)?, it))).min_by_key(|(at, _)| *at)
-            {
-                let (mut start, mut end) = (at, at + hidden.value.len());
-                // Braces around a placeholder would escape it, so they become a part of the value.
-                while rest[..start].ends_with('{') && rest[end..].starts_with('}') {
-                    (start, end) = (start - 1, end + 1);
-                    file.add_foreign(hidden.name, hidden.value);
-                }
-                masked += &rest[..start];
-                // No command has the character 0. It keeps the placeholder from being escaped.
-                masked += &file.add_foreign(hidden.name, &rest[start..end]).replacen('{', "\0", 1);
-                rest = &rest[end..];
-            }
-            masked += rest;
+            let masked = with_placeholders(word, &all, file);
             *word =
                 if is_imported { placeholders::escaped(&masked) } else { masked }.replace("\0env:", "{env:");
+        }
+    }
+
+    /// A note is a sentence, so it keeps ordinary words. `auth: ...` begins with the name of a service, and has no password.
+    fn mask_notes(&self, notes: &mut [String], public: &PublicNames) {
+        let mut all = Vec::from_iter(self.known().filter(|it| !public.is_ordinary(it.value)));
+        all.sort_by_key(|it| std::cmp::Reverse(it.value.len()));
+        for note in notes {
+            *note = with_placeholders(note, &all, &mut VariableFile::default()).replace("\0env:", "{env:");
         }
     }
 

@@ -1,12 +1,15 @@
 //! `COPY` and `ADD`, and the `cp`, `mv` and `ln` of a `RUN` line.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use super::{
-    Dockerfile,
+    Dockerfile, MOST_ENTRIES,
     files::{BuildStep, EntrySource, ImageEntry, StageFiles, is_tool},
     packages::Language,
-    patterns::{is_pattern, name_of, normal},
+    patterns::{fits, is_pattern, name_of, normal},
 };
 use crate::{Place, listed};
 
@@ -82,8 +85,12 @@ impl Dockerfile {
             CopyOrigin::Image(image) => return self.copy_of_image(image, source, target, place),
         };
         let paths = if is_pattern(source) { files.matching(source) } else { vec![source.to_owned()] };
-        let (mut added, mut takes_sources, mut file_count) = (Vec::new(), false, 0);
+        let (mut added, mut takes_sources, mut file_count) = (Vec::<ImageEntry>::new(), false, 0);
         for path in &paths {
+            // The reader reports the error.
+            if added.len() > MOST_ENTRIES {
+                break;
+            }
             let found = files.at(path);
             let is_directory = found.iter().any(ImageEntry::is_of_directory);
             let is_source = |it: &ImageEntry| {
@@ -121,14 +128,38 @@ impl Dockerfile {
             self.unread
                 .push(format!("{place} copies several files to one name: {names}. Remove the old ones"));
         }
-        self.entries.extend(added);
         if let CopyOrigin::Stage(stage) = origin {
             add_new(&mut self.installs, &stage.installs);
             add_new(&mut self.steps, &stage.steps);
             add_new(&mut self.unread, &stage.unread);
-            // A result of the stage shows that its commands have run. A folder of sources does not.
-            add_new(&mut self.unfollowed, if takes_sources { &stage.unfollowed } else { &[] });
+            add_new(&mut self.unfollowed, &stage.unchecked_steps(&paths, &added, takes_sources));
         }
+        self.entries.extend(added);
+    }
+
+    /// The commands whose effect a copy of its `paths` takes along, and that cannot be checked. The copy has found `entries`.
+    ///
+    /// A result of the stage shows that its commands have run. A folder of sources does not, nor does an empty folder, or a
+    /// file that a command may have edited.
+    fn unchecked_steps(
+        &self,
+        paths: &[PathBuf],
+        entries: &[ImageEntry],
+        takes_sources: bool,
+    ) -> Vec<BuildStep> {
+        let mut names = BTreeSet::from_iter(paths.iter().map(name_of));
+        names.extend(entries.iter().map(|it| name_of(it.local().unwrap_or(it.target.as_path()))));
+        names.remove("");
+        let has_no_files = entries.iter().all(|it| it.source == EntrySource::Directory);
+        if !takes_sources && !has_no_files && !self.unfollowed.iter().any(|it| mentions(it, &names)) {
+            return Vec::new();
+        }
+        // `make install DESTDIR=/out` is a build, but its files are not known.
+        let is_install = |step: &BuildStep| self.installs.iter().any(|it| it.step == *step);
+        let builds = self.steps.iter().filter(|it| has_no_files && mentions(it, &names) && !is_install(it));
+        let mut all = self.unfollowed.clone();
+        add_new(&mut all, &Vec::from_iter(builds.cloned()));
+        all
     }
 
     /// Where the user's build must leave what the stage makes at a path. `None` if the machine has its own.
@@ -151,8 +182,12 @@ impl Dockerfile {
 
     fn copy_of_image(&mut self, image: &str, source: &Path, target: &CopyTarget, place: &Place) {
         if !is_of_machine(source) {
-            let (seen, source) = (target.of(source, false), source.to_string_lossy());
-            let line = format!("docker cp \"$(docker create {image} x)\":{source} {}", name_of(&seen));
+            let seen = target.of(source, false);
+            let (image, source) = (escaped(image, ""), escaped(&source.to_string_lossy(), ""));
+            let line = format!(
+                "docker cp \"$(docker create {image} x)\":{source} {}",
+                typed_path(name_of(&seen), "")
+            );
             self.download(seen, &["sh", "-c", &line], place);
         }
     }
@@ -186,12 +221,40 @@ impl Dockerfile {
         };
         let archive = source.strip_prefix("/").unwrap_or(source).to_string_lossy();
         let name = format!("{}.unpacked", name.replace(['*', '?'], ""));
-        let words = vec!["sh".into(), "-c".into(), format!("mkdir -p {name} && tar -xf {archive} -C {name}")];
+        let (archive, folder) = (typed_path(&archive, "*?[]"), typed_path(&name, ""));
+        let line = format!("mkdir -p {folder} && tar -xf {archive} -C {folder}");
+        let words = vec!["sh".into(), "-c".into(), line];
         let step = BuildStep { place: place.clone(), directory: self.context.clone(), words };
         let entry = ImageEntry::new(target.path.clone(), EntrySource::Local(self.context.join(name)), place);
         self.entries.push(ImageEntry { steps: vec![step], ..entry });
         true
     }
+}
+
+/// Whether a part of a path in the step's arguments is one of these names, or is a pattern for one.
+fn mentions(step: &BuildStep, names: &BTreeSet<&str>) -> bool {
+    let mut parts = step.words.iter().skip(1).flat_map(|it| it.split(['/', '=', ':', ',', ' ', '"', '\'']));
+    parts.any(|part| {
+        names.contains(part) || is_pattern(Path::new(part)) && names.iter().any(|name| fits(part, name))
+    })
+}
+
+/// A word for a shell, with a backslash before each special character. Those in `wildcards` keep their meaning.
+fn escaped(word: &str, wildcards: &str) -> String {
+    let mut out = String::new();
+    for c in word.chars() {
+        if c.is_ascii() && !c.is_ascii_alphanumeric() && !"._-/:@+,".contains(c) && !wildcards.contains(c) {
+            out.push('\\');
+        }
+        out.push(c);
+    }
+    out
+}
+
+/// The same for a relative path. Without `./`, tar and Docker would take `-a` for an option, and `a:b` for a remote file.
+fn typed_path(path: &str, wildcards: &str) -> String {
+    let start = if path.starts_with('-') || path.contains(':') { "./" } else { "" };
+    format!("{start}{}", escaped(path, wildcards))
 }
 
 fn add_new<T: Clone + PartialEq>(all: &mut Vec<T>, more: &[T]) {

@@ -65,6 +65,10 @@ impl Dockerfile {
             return true;
         }
         for word in sources {
+            // Each source of `cp -r . . . sub/` doubles the stage. The reader reports the error.
+            if self.check_size(&command.shell.place).is_err() {
+                break;
+            }
             let source = command.path(word);
             let is_of_base = is_of_system(&source)
                 && self.files().at(&source).is_empty()

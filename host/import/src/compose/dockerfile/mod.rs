@@ -44,6 +44,8 @@ use crate::{
 const MOST_INSTRUCTIONS: usize = 1_000;
 /// Of a stage.
 const MOST_ENTRIES: usize = 5_000;
+/// The bytes of all files whose text a stage writes, with their copies.
+const MOST_WRITTEN: usize = 16 << 20;
 
 /// The `build` of a service, without its context.
 #[derive(Default)]
@@ -69,6 +71,8 @@ pub struct Dockerfile {
     pub stop_signal: Option<String>,
     /// `ENV`.
     pub environment: BTreeMap<String, String>,
+    /// Each name and value of `build.args`, and of `ARG` and `ENV` in any stage. Its commands may have these values.
+    pub assigned: BTreeSet<(String, String)>,
     /// `EXPOSE`.
     pub exposed: Vec<u16>,
     /// `WORKDIR`.
@@ -143,6 +147,8 @@ struct Reader<'a> {
     global: Environment,
     /// The finished stages with their names.
     stages: Vec<(String, Dockerfile)>,
+    /// [`Dockerfile::assigned`] so far.
+    assigned: BTreeSet<(String, String)>,
 }
 
 /// The name of a file in places: its path from the present directory.
@@ -191,7 +197,7 @@ impl Reader<'_> {
                 self.follow(instruction, &mut stage, &place)
             };
             match outcome {
-                Ok(()) => {}
+                Ok(()) => stage.check_size(&place)?,
                 Err(Refusal::Unread(why)) => stage.unread.push(format!("{place} is not read: {why}")),
                 Err(Refusal::TooLarge(error)) => return Err(error),
             }
@@ -208,6 +214,7 @@ impl Reader<'_> {
         stage.ignores_dotenv =
             patterns::is_ignored(&self.budget.read(&rules, place)?.unwrap_or_default(), ".env");
         stage.resolve_start_scripts();
+        stage.assigned = self.assigned;
         Ok(stage)
     }
 
@@ -243,9 +250,7 @@ impl Reader<'_> {
 
     /// Counts the work of an instruction, which grows with the stage.
     fn spend(&self, stage: &Dockerfile, place: &Place) -> Result<(), PropertiesError> {
-        if stage.entries.len() > MOST_ENTRIES {
-            return Err(place.error(format!("a stage copies at most {MOST_ENTRIES} separate paths")));
-        }
+        stage.check_size(place)?;
         let variables = stage.environment.values().chain(stage.arguments.values()).map(String::len);
         let parts = (1 + stage.steps.len()) * (1 + stage.entries.len()) + stage.commands.len();
         self.budget.spend(variables.sum::<usize>() + 16 * parts, place)
@@ -273,7 +278,10 @@ impl Reader<'_> {
                     let value =
                         self.build.arguments.get(key).cloned().or(default).or(self.global.get(key).cloned());
                     self.budget.spend(value.as_ref().map_or(0, String::len), place)?;
-                    stage.arguments.extend(value.map(|it| (key.into(), it)));
+                    if let Some(value) = value {
+                        self.assigned.insert((key.to_owned(), value.clone()));
+                        stage.arguments.insert(key.to_owned(), value);
+                    }
                 }
             }
             _ if stage.workdir.as_os_str().is_empty() => return Err("it stands before FROM".into()),
@@ -291,6 +299,7 @@ impl Reader<'_> {
                     let (key, value) = (expander.word(key)?, expander.word(value)?);
                     self.budget.spend(value.len(), place)?;
                     stage.places.insert(key.clone(), place.clone());
+                    self.assigned.insert((key.clone(), value.clone()));
                     stage.environment.insert(key, value);
                 }
             }
@@ -445,6 +454,21 @@ impl Dockerfile {
             EntrySource::Local(local) if local.exists() => Some((local, &entry.target)),
             _ => None,
         })
+    }
+
+    /// Fails if it has too many entries, or too much text in them.
+    fn check_size(&self, place: &Place) -> Result<(), PropertiesError> {
+        if self.entries.len() > MOST_ENTRIES {
+            return Err(place.error(format!("a stage copies at most {MOST_ENTRIES} separate paths")));
+        }
+        let lengths = self.entries.iter().map(|entry| match &entry.source {
+            EntrySource::Text(text) => text.len(),
+            _ => 0,
+        });
+        if lengths.sum::<usize>() > MOST_WRITTEN {
+            return Err(place.error(format!("a stage writes at most {} MiB of text", MOST_WRITTEN >> 20)));
+        }
+        Ok(())
     }
 
     fn files(&self) -> StageFiles<'_> {

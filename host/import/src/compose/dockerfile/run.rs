@@ -38,7 +38,7 @@ const OF_NODE: &str =
     "npm ci, npm install, npm i, yarn install, yarn add, pnpm install, pnpm i, pnpm add, bun install";
 /// Files of an image that mean nothing to a service.
 const SETTINGS_OF_SYSTEM: &str = "/etc/apt/* /etc/apk/* /etc/yum* /etc/locale* /etc/localtime /etc/timezone /etc/sudoers* \
-                                  /etc/passwd /etc/group /usr/share/keyrings/* *rc";
+                                  /etc/passwd /etc/group /usr/share/keyrings/* /etc/*rc /root/.*rc */.bashrc */.npmrc";
 
 /// One command of a `RUN` line.
 pub(super) struct RunCommand<'a> {
@@ -140,9 +140,11 @@ impl Reader<'_> {
             ("apt-get" | "apt" | "apk" | "yum" | "dnf" | "microdnf" | "zypper", _)
                 if command.has(&["install", "add"]) =>
             {
-                stage.system_packages.extend(
-                    named().filter(|it| !it.starts_with('.') && !["install", "add"].contains(&&**it)),
-                );
+                // The value of an option such as `--repository` is an address, and may have a password.
+                let is_package = |word: &String| {
+                    !word.starts_with('.') && !word.contains(['/', '@']) && word != "install" && word != "add"
+                };
+                stage.system_packages.extend(named().filter(is_package));
                 return Ok(true);
             }
             ("pip", _) if command.has(&["install", "wheel", "sync"]) => {

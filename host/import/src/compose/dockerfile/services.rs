@@ -74,8 +74,9 @@ fn read_each(services: &mut [&mut Service], project: &str, budget: &Budget) -> R
             other.runtime.dockerfile.clone()
         };
         let (build, outputs) = (&service.build, &mut outputs);
-        let reader =
-            Reader { context, build, budget, built: &built, outputs, global: platform(), stages: Vec::new() };
+        let (global, stages) = (platform(), Vec::new());
+        let assigned = build.arguments.clone().into_iter().collect();
+        let reader = Reader { context, build, budget, built: &built, outputs, global, stages, assigned };
         services[nth].runtime.dockerfile = Some(reader.read(&service.place)?);
     }
     Ok(())
