@@ -290,7 +290,7 @@ impl Reader<'_> {
             "ENV" => {
                 let pairs = match first_word(rest) {
                     (key, value) if !key.contains('=') => {
-                        vec![Some((key, value)).filter(|_| !value.is_empty())]
+                        vec![(!value.is_empty()).then_some((key, value))]
                     }
                     _ => raw.iter().map(|it| it.split_once('=')).collect(),
                 };
