@@ -331,10 +331,15 @@ def test_the_import_reads_the_compose_file_and_the_dockerfile(project: Project) 
     assert (nodes["db"]["ready"]["within"], "retries" in nodes["db"]["ready"]) == ("9m", False)
 
 
-@pytest.mark.parametrize("field", ["restart: often", "mem_limit: much", "stop_grace_period: 10"])
+@pytest.mark.parametrize("field", ["restart: often", "mem_limit: much", "stop_grace_period: soon"])
 def test_a_wrong_value_in_a_compose_file(project: Project, field: str) -> None:
     told = project.write(f"  app: {{ image: debian, command: sleep 1, {field} }}").new("--stack", code=2)
     assert "line 15: expected" in told
+
+
+def test_a_grace_period_without_a_unit_is_an_error(project: Project) -> None:
+    told = project.write("  app: { image: debian, command: sleep 1, stop_grace_period: 10 }").new("--stack", code=2)
+    assert "line 15: `services.app.stop_grace_period` must be a text" in told
 
 
 @pytest.mark.parametrize(

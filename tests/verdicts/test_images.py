@@ -206,7 +206,7 @@ def test_a_bad_image_is_an_error(it: Project) -> None:
 
 
 def test_bad_volumes_are_errors(it: Project) -> None:
-    text = it.run(sh(":", run_as="db", volumes=["a:b", "a:/b:z", "a/b:/c", "/c/", "/proc:/p", "a:/"]), code=2)
+    text = it.run(sh(":", run_as="db", volumes=["a:b", "a:/b:z", "a/..:/c", "/c/", "/proc:/p", "a:/"]), code=2)
     for why in ("needs `image`", "no absolute", "no mode `z`", "cannot name", "two volumes", "real machine", "at `/`"):
         assert why in text
     assert "no `./a.sql` to mount" in it.run(sh(":", volumes=["./a.sql:/a.sql:ro"]), code=2)
