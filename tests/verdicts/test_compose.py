@@ -259,3 +259,42 @@ def test_kafka_stands_in_for_redpanda(project: Project) -> None:
 def test_a_mistake_is_named_and_nothing_is_written(project: Project, words: str, error: str) -> None:
     assert error in project.write(WORKER).new(*words.split(), code=2)
     assert [it.name for it in project.folder.iterdir()] == ["compose.yaml"]
+
+
+IDLE = "  app: { image: alpine, command: sleep 9 }\n"
+
+
+def test_a_job_with_rpk_creates_topics_and_its_other_changes_get_notes(project: Project) -> None:
+    script = "rpk topic create a b -p 3 -X brokers=broker:29092; rpk acl create --topic a; rpk topic list; kcat -P -t a"
+    job = f"  job: {{ image: redpandadata/redpanda, entrypoint: [sh, -c, '{script}'] }}\n"
+    told = project.write(IDLE + job).new("--stack")
+    assert "job topics: a, b" in told and "2 topics with 6 partitions" in told
+    assert "`rpk acl create` is not read" in told and "`kcat` is not read" in told and "topic list" not in told
+
+
+def test_a_service_that_cannot_run_is_missing_if_a_program_depends_on_it(project: Project) -> None:
+    services = """\
+  app: { image: alpine, command: sleep 9, depends_on: [rates, metrics] }
+  rates: { image: example/rates }
+  unused: { image: example/unused }
+  metrics: { image: victoriametrics/vmagent }
+"""
+    told = project.write(services).new("--stack")
+    assert "MISSING: this service, on which `app` depends. Type `docker pull example/rates`" in told
+    assert told.count("MISSING") == 1 and "metrics left out: monitoring" in told
+
+
+def test_the_profile_of_a_dependency_is_named(project: Project) -> None:
+    services = "  a: { image: alpine, depends_on: [b] }\n  b: { image: alpine, profiles: [big] }\n"
+    assert "COMPOSE_PROFILES=big starts it" in project.write(services).new("--stack", code=2)
+
+
+def test_the_user_of_the_sample_acl_exists_without_a_feed(project: Project) -> None:
+    secured = """\
+      KAFKA_SSL_CLIENT_AUTH: required
+      KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
+"""
+    file = project.write(secured + IDLE).folder / "compose.yaml"
+    file.write_text(file.read_text().replace(":PLAINTEXT", ":SSL"))
+    project.new("--stack")
+    assert project.scenario()["topology"]["security"]["users"] == [{"name": "sample"}]

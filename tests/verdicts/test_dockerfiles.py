@@ -355,3 +355,40 @@ def test_without_any_own_service_nothing_is_written(project: Project) -> None:
     assert "none of your own services would run; `orders` is left out" in told
     assert "`--run orders=COMMAND`" in told and "`docker compose pull orders`" in told
     assert [it.name for it in project.folder.iterdir()] == ["compose.yaml"]
+
+
+TAKE = f"{JRE}COPY --from=build /a.jar .\nCMD true"
+
+
+@pytest.mark.parametrize(
+    ("dockerfile", "part"),
+    [
+        (f'{MAVEN}RUN J="$(ls target/*.jar | head -n 1)" && cp "$J" /a.jar\n{TAKE}', "`app/target/*.jar`, for"),
+        (f"{MAVEN}RUN cp $(find target -name '*.jar') /a.jar\n{TAKE}", "`app/target/*.jar`, for"),
+        (f"{MAVEN}RUN cp $(cat name) /a.jar\n{TAKE}", "Trial cannot follow Dockerfile line 5"),
+        (MAVEN + TAKE.replace("/a.jar", "/root/.m2/repository/x/a.jar"), "&& cp ~/.m2/repository/x/a.jar .)`"),
+        (MAVEN + TAKE.replace("/a.jar", "/opt/a.jar"), "Then copy the result here: the image has it at /opt/a.jar"),
+        (MAVEN.replace("-q", "-o") + TAKE, "mvn package)`"),
+        (f"{STAGE}RUN dotnet publish --no-restore -o out\nCMD true", "`dotnet publish -o out`"),
+        (f"{JRE}COPY app/target/a.jar .\nCMD true", "`(cd app && sh ./mvnw package -DskipTests)`"),
+        (f"{STAGE}COPY b.sh /usr/local/bin/b\nRUN b package\nCMD true", "`sh ./b.sh package`"),
+    ],
+)
+def test_the_advice_works_as_it_is_typed(project: Project, dockerfile: str, part: str) -> None:
+    told = " ".join(needs(project, dockerfile, dict.fromkeys(["pom.xml", "app/pom.xml", "app/mvnw", "b.sh"], "")))
+    assert part in told and "$(...)" not in told and "Remove" not in told
+
+
+def test_a_module_is_built_from_its_parent(project: Project) -> None:
+    files = {"pom.xml": "<module>app</module>", "app/pom.xml": ""}
+    [line] = needs(project, f"{JRE}COPY app/target/a.jar .\nCMD true", files)
+    assert line.endswith("Type `mvn package -DskipTests`")
+
+
+def test_the_advice_for_images_names_the_compose_file(project: Project) -> None:
+    project.write("  own: { build: . }\n  other: { image: example/other }\n", {"Dockerfile": "FROM debian"})
+    (project.folder / "compose.yaml").rename(project.folder / "dev.yaml")
+    words = ["new", "shop", "--from", "dev.yaml", "--no-images"]
+    compose = "docker compose -f dev.yaml"
+    assert f"`{compose} build own && {compose} pull other`" in project.trial(*words, code=2)
+    assert f"`{compose} build own` and drop `--no-images`" in project.trial(*words, "--run", "idle=sleep 9")

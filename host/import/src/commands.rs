@@ -7,6 +7,7 @@ use trial_model::{protocol::quotas::QuotaKind, security::Mechanism};
 use super::{
     ExistingCluster, ExistingTopic, Place, WrittenSetting, acls,
     files::MOST_QUOTAS,
+    rpk::RpkCommand,
     shell::{ShellCommand, UNKNOWN, program_name},
     shown,
 };
@@ -73,6 +74,25 @@ pub(super) fn unknown_part(option: &str, value: &str) -> String {
 pub(super) fn apply(commands: &[ShellCommand], cluster: &mut ExistingCluster) {
     let mut topics: BTreeMap<String, usize> =
         cluster.topics.iter().map(|it| it.name.clone()).zip(0..).collect();
+    for command in commands {
+        let Some(rpk) = RpkCommand::of(command) else { continue };
+        let (place, name) = (&command.place, rpk.name());
+        match rpk.topics() {
+            Ok(created) => {
+                for topic in created {
+                    topics.entry(topic.name.clone()).or_insert_with(|| {
+                        cluster.topics.push(topic);
+                        cluster.topics.len() - 1
+                    });
+                }
+                if command.is_conditional {
+                    cluster
+                        .note(format!("{place}: `{name}` counts, although it runs only under a condition"));
+                }
+            }
+            Err(why) => cluster.note(format!("{place}: `{name}` is not read: {why}")),
+        }
+    }
     for (tool, action) in [
         ("kafka-topics", "--create"),
         ("kafka-topics", "--alter"),
@@ -169,7 +189,7 @@ fn created(options: &ToolOptions<'_>, place: &Place) -> Result<ExistingTopic, St
     Ok(topic)
 }
 
-fn named(name: &str, place: &Place) -> Result<ExistingTopic, String> {
+pub(super) fn named(name: &str, place: &Place) -> Result<ExistingTopic, String> {
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
         return Err(format!("`{}` is no name of a topic", shown(name)));
     }
@@ -177,7 +197,7 @@ fn named(name: &str, place: &Place) -> Result<ExistingTopic, String> {
 }
 
 /// `None` for -1, the cluster's default.
-fn count(text: &str) -> Result<Option<u32>, String> {
+pub(super) fn count(text: &str) -> Result<Option<u32>, String> {
     match text.trim().parse() {
         Ok(number) if number > 0 => Ok(Some(number)),
         _ if text.trim() == "-1" => Ok(None),

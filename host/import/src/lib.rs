@@ -20,6 +20,7 @@ mod shell;
 // One kind of source each.
 mod variables;
 mod commands;
+mod rpk;
 mod acls;
 mod compose;
 mod pods;

@@ -105,6 +105,8 @@ pub(super) fn write(out: &mut String, security: &ExistingSecurity, brokers: u32,
         acls().map(|(_, (user, _))| user).filter(|it| !["*", "ANONYMOUS"].contains(it)).collect();
     let room = MOST.saturating_sub(users.len());
     users.extend(security.users.iter().map(String::as_str).take(room));
+    // Its ACL is written even if no entry of the workload has this user.
+    users.extend(sample_user(security));
     if !users.is_empty() {
         filled(
             out,

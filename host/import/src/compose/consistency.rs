@@ -88,7 +88,10 @@ pub(super) fn check(
                 && !running.contains(name)
                 && flag_at(written, &["required"])? != Some(false)
             {
-                return error("whose profile is not active. COMPOSE_PROFILES=NAME starts a profile");
+                let profile =
+                    project.items_at(&["services", name, "profiles"]).iter().find_map(|it| it.text());
+                let help = profile.map(|it| format!(". COMPOSE_PROFILES={} starts it", shown(it)));
+                return error(&format!("whose profile is not active{}", help.unwrap_or_default()));
             }
         }
     }

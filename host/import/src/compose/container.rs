@@ -68,6 +68,13 @@ impl<'a> Container<'a> {
                 ..0,
                 words.first().is_some_and(|it| it.starts_with('-')).then(|| "entrypoint".into()),
             );
+            // The entry point of Redpanda's image is `rpk`.
+            if service.entrypoint.is_none()
+                && Image::of(&service.image).family == ImageFamily::Lookalike
+                && words.first().is_some_and(|it| crate::rpk::GROUPS.contains(&it.as_str()))
+            {
+                words.insert(0, "rpk".into());
+            }
             shell.execute(&words, place)?;
         }
         Ok(Container {

@@ -40,7 +40,8 @@ use super::{
     commands::{self, ToolOptions},
     files::MOST_NODES,
     listed,
-    shell::ShellCommand,
+    rpk::RpkCommand,
+    shell::{ShellCommand, program_name},
     shown,
 };
 
@@ -106,6 +107,9 @@ pub(super) fn describe(
         }
         add_listed_topics(container, cluster);
         note_unread(container, is_node, cluster);
+        if !is_node && stack::is_of_tools(container) {
+            note_other_tools(container, cluster);
+        }
         // The notes of a program come with it.
         if is_node || container.is_zookeeper() || uses_tools(container) {
             let service = container.service;
@@ -262,6 +266,27 @@ pub(crate) fn add_listed_topics(container: &Container<'_>, cluster: &mut Existin
     commands::add_listed(&list.value, separator, &list.place, cluster);
 }
 
+/// Notes the tools of a job that change the cluster, and that `commands` does not know.
+fn note_other_tools(container: &Container<'_>, cluster: &mut ExistingCluster) {
+    const WRITING: &str =
+        "kafka-delete-records kafka-leader-election kafka-streams-application-reset kafka-producer-perf-test";
+    const CHANGES: &str =
+        "--execute --delete --delete-offsets --alter --create -P add-controller remove-controller unregister";
+    for command in &container.commands {
+        let name = program_name(&command.words[0]);
+        let is_known =
+            ["kafka-topics", "kafka-configs", "kafka-acls", "kafka-reassign-partitions"].contains(&name);
+        let is_tool = name.starts_with("kafka") || name == "kcat";
+        let changes = name.ends_with("-producer")
+            || WRITING.split(' ').any(|it| it == name)
+            || CHANGES.split(' ').any(|it| command.words.iter().any(|word| word == it));
+        if is_tool && !is_known && changes {
+            let (place, name) = (&command.place, shown(name));
+            cluster.note(format!("{place}: `{name}` is not read: Trial does not follow this tool"));
+        }
+    }
+}
+
 /// Notes what a container may do to the cluster beyond what is read.
 pub(crate) fn note_unread(container: &Container<'_>, is_node: bool, cluster: &mut ExistingCluster) {
     let service = container.service;
@@ -274,6 +299,7 @@ pub(crate) fn note_unread(container: &Container<'_>, is_node: bool, cluster: &mu
         || is_named(&["kafka"]) && is_named(&["init", "setup", "create"]) && !sets_users;
     let creates = |it: &ShellCommand| {
         ToolOptions::of(it, "kafka-topics").is_some_and(|it| it.get("--create").is_some())
+            || RpkCommand::of(it).is_some_and(|it| it.name() == "rpk topic create")
     };
     let creates = container.commands.iter().any(creates);
     if !(is_node

@@ -12,7 +12,9 @@ pub use super::dockerfile::{
 };
 use super::{container::Container, images::ImageFamily, uses_tools};
 pub use crate::shell::started::{StartedCommand, started_commands};
-use crate::{ExistingNode, commands::ToolOptions, files::MOST_NOTES, listed, shell::UNKNOWN, shown};
+use crate::{
+    ExistingNode, commands::ToolOptions, files::MOST_NOTES, listed, rpk::RpkCommand, shell::UNKNOWN, shown,
+};
 
 /// A service of a compose project.
 #[derive(Clone, Debug, Default)]
@@ -191,24 +193,30 @@ pub(super) fn service_of(container: &Container<'_>, node: Option<(&ExistingNode,
     if !service.outside.unset.is_empty() {
         it.notes.push(format!("variables without a value: {}", listed(&service.outside.unset)));
     }
-    let has_tools = container.image.is_of_kafka() || container.image.family == ImageFamily::Lookalike;
-    // An application may be built on Kafka's image, or create its topics before it starts.
-    let is_of_tools = match service.is_built {
-        true => uses_tools(container) && container.runs_only_tools(),
-        false => has_tools || uses_tools(container),
-    };
     it.role = match node {
         Some((node, first)) if node.is_broker => ServiceRole::Broker(first, addresses(container, node, &it)),
         Some(_) => ServiceRole::Controller,
         None if container.is_zookeeper() => ServiceRole::ZooKeeper,
-        None if is_of_tools => {
+        None if is_of_tools(container) => {
             let all = container.commands.iter().filter_map(|it| ToolOptions::of(it, "kafka-topics"));
             let created = all.filter(|it| it.has("--create")).filter_map(|it| it.get("--topic"));
-            ServiceRole::KafkaTools(created.filter(|it| !it.contains(UNKNOWN)).map(str::to_owned).collect())
+            let created = created.filter(|it| !it.contains(UNKNOWN)).map(str::to_owned);
+            let of_rpk = container.commands.iter().filter_map(|it| RpkCommand::of(it)?.topics().ok());
+            ServiceRole::KafkaTools(created.chain(of_rpk.flatten().map(|it| it.name)).collect())
         }
         None => ServiceRole::Other,
     };
     it
+}
+
+/// Whether a container that is no node only runs CLI tools.
+pub(super) fn is_of_tools(container: &Container<'_>) -> bool {
+    let has_tools = container.image.is_of_kafka() || container.image.family == ImageFamily::Lookalike;
+    // An application may be built on Kafka's image, or create its topics before it starts.
+    match container.service.is_built {
+        true => uses_tools(container) && container.runs_only_tools(),
+        false => has_tools || uses_tools(container),
+    }
 }
 
 /// Where clients reach a broker. The advertised addresses come first.

@@ -1,6 +1,6 @@
 //! Makes arguments of a word of a script: removes its quotes, and fills in its variables.
 
-use super::{Shell, UNKNOWN};
+use super::{LISTED, Shell, UNKNOWN};
 use crate::{
     Place, PropertiesError,
     interpolation::{after_operator, enclosed, split_name},
@@ -73,11 +73,47 @@ impl Shell<'_> {
         Ok(self.expand(&format!("\"{}\"", text.replace('"', "\\\"")), false, place)?.join(" "))
     }
 
+    /// The pattern of the files whose paths a command prints: `target/*.jar` for `ls target/*.jar | head -n 1`.
+    fn listed_pattern(&self, command: &str) -> Option<String> {
+        if !self.keeps_patterns || command.contains([';', '(', '`']) || command.contains("&&") {
+            return None;
+        }
+        let mut pipeline = command.split('|').map(|it| Vec::from_iter(it.split_whitespace()));
+        let mut words = pipeline.next()?;
+        if !pipeline.all(|it| matches!(it[..], ["head" | "tail" | "sort" | "grep", ..])) {
+            return None;
+        }
+        words.retain(|it| !it.starts_with("2>"));
+        let written = match &words[..] {
+            ["ls", pattern] | ["ls", "-1" | "-t" | "-1t" | "-S" | "-d", pattern] => (*pattern).to_owned(),
+            ["find", directory, tests @ ..] => {
+                let directory = directory.trim_end_matches('/');
+                // `find` also searches subfolders. The folders of Maven and Gradle have their results at the top.
+                let is_flat = tests.windows(2).any(|it| matches!(it, ["-maxdepth", "1"]))
+                    || matches!(directory.trim_matches('"').rsplit('/').next(), Some("target" | "libs"));
+                let is_negated = |at: usize| matches!(tests[..at], [.., "!" | "\\!" | "-not"]);
+                let at = (0..tests.len()).find(|at| tests[*at] == "-name" && !is_negated(*at))?;
+                if !is_flat || tests.iter().any(|it| ["-o", "-exec", "-printf"].contains(it)) {
+                    return None;
+                }
+                format!("{directory}/{}", tests.get(at + 1)?)
+            }
+            _ => return None,
+        };
+        let pattern = self.expand(&written, false, &Place::default()).ok()?.concat();
+        // `ls FOLDER` and `ls FOLDER/*` may print the names within a folder.
+        let names_files = words[0] == "find" || pattern.contains('*') && !pattern.ends_with(['*', '/']);
+        (names_files && !pattern.contains(UNKNOWN)).then_some(pattern)
+    }
+
     /// What the text behind a `$` stands for, and the rest of the word. An array has several values.
     fn substitute<'w>(&self, text: &'w str) -> (Vec<String>, &'w str) {
         let unknown = |written: &str| vec![format!("{UNKNOWN}${written}")];
         if let Some(open) = text.strip_prefix('(') {
             let (inner, after) = enclosed(open, '(', ')').unwrap_or((open, ""));
+            if let Some(pattern) = self.listed_pattern(inner) {
+                return (vec![format!("{LISTED}{pattern}")], after);
+            }
             let numbers = match inner.split_whitespace().collect::<Vec<_>>()[..] {
                 ["seq", last] => range("1", last),
                 ["seq", first, last] => range(first, last),

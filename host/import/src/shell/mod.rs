@@ -20,6 +20,8 @@ use super::{
 
 /// Stands in an argument before a part that is known only when the script runs.
 pub(super) const UNKNOWN: char = '\0';
+/// Stands before the pattern of `$(ls PATTERN)`. It has `UNKNOWN`, because the names that match are not known.
+pub(super) const LISTED: &str = "\0\0";
 /// What a command or a round of a loop counts in the budget.
 const COST: usize = 512;
 
@@ -77,6 +79,8 @@ pub(super) struct Shell<'a> {
     pub(super) commands: Vec<ShellCommand>,
     /// The assignments to variables that name a key of Kafka, and whether each stands under a condition.
     pub(super) assigned: Vec<(Variable, bool)>,
+    /// Whether `$(ls PATTERN)` and `$(find DIR -name PATTERN)` stand for `LISTED` and their pattern.
+    pub(super) keeps_patterns: bool,
     /// Each variable is an array. `@` has the arguments of the script or function.
     variables: BTreeMap<String, Vec<String>>,
     functions: BTreeMap<String, (Rc<[Token]>, Origin)>,
@@ -95,6 +99,7 @@ impl<'a> Shell<'a> {
         Shell {
             commands: Vec::new(),
             assigned: Vec::new(),
+            keeps_patterns: false,
             variables,
             functions: BTreeMap::new(),
             scripts,

@@ -29,7 +29,8 @@ const NEEDLESS: [(&str, &str); 3] = [
     (
         "monitoring",
         "*-exporter *_exporter *prometheus *alertmanager pushgateway grafana/* grafana jaegertracing/* zipkin* \
-         opentelemetry-collector* cadvisor kminion burrow datadog/agent datalust/seq aspire-dashboard metricbeat",
+         opentelemetry-collector* cadvisor kminion burrow datadog/agent datalust/seq aspire-dashboard metricbeat \
+         victoriametrics/*",
     ),
     ("a tool for the command line", "*ksqldb-cli *ksql-cli"),
 ];

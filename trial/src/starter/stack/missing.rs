@@ -3,11 +3,17 @@
 use std::{collections::BTreeSet, path::Path};
 
 use trial_serve::existing::stack::{
-    BuildStep, ComposeService, ComposeVolume, Dockerfile, EntrySource, ImageEntry, Language, name_of,
+    BuildStep, ComposeService, ComposeVolume, Dockerfile, EntrySource, ImageEntry, Language, name_of, normal,
 };
 
 use super::{
-    Stack, catalog::ImageName, local::Layout, member::Member, packages, recipes::Recipe, startable::Lack,
+    Stack,
+    catalog::ImageName,
+    local::{Layout, is_executable, small_text},
+    member::Member,
+    packages,
+    recipes::Recipe,
+    startable::Lack,
 };
 use crate::{report::commands::quoted, starter::shell_line::shell_line};
 
@@ -20,9 +26,27 @@ const JAR_TOOLS: [(&str, &str, &str, &str); 3] = [
     ("build.gradle.kts", "gradlew", "gradle", "assemble"),
 ];
 
-/// The way out that always works.
-pub fn building(service: &ComposeService) -> String {
-    format!("build the image with `docker compose build {}`", service.name)
+/// The step that needs the output of another command, and so cannot be typed.
+fn untypable(steps: &[BuildStep]) -> Option<&BuildStep> {
+    steps.iter().find(|step| step.words.iter().any(|it| it.contains("$(...)") || it.contains("`...`")))
+}
+
+/// The words of a step. A script without the permission to execute gets its interpreter.
+fn runnable(step: &BuildStep) -> Vec<String> {
+    let script = step.words.first().filter(|it| it.contains('/')).map(|it| step.directory.join(it));
+    let text = script.filter(|it| !is_executable(it)).and_then(|it| small_text(&it));
+    let interpreter = text.as_deref().map(|text| {
+        let first = text.lines().next().and_then(|it| it.strip_prefix("#!")).unwrap_or_default();
+        first.split_whitespace().map(name_of).find(|it| *it != "env" && !it.starts_with('-')).unwrap_or("sh")
+    });
+    interpreter.map(String::from).into_iter().chain(step.words.iter().cloned()).collect()
+}
+
+/// Whether the pom.xml in `parent` has the folder `child` among its modules.
+fn has_module(parent: &Path, child: &Path) -> bool {
+    let text = small_text(&parent.join("pom.xml")).unwrap_or_default();
+    let mut modules = text.split("<module>").skip(1).filter_map(|it| it.split('<').next());
+    modules.any(|it| normal(&parent.join(it.trim().trim_end_matches("pom.xml"))) == child)
 }
 
 impl Stack<'_> {
@@ -30,7 +54,7 @@ impl Stack<'_> {
     fn typed_steps<'s>(&self, steps: impl IntoIterator<Item = &'s BuildStep>) -> String {
         let steps = Vec::from_iter(steps);
         let in_directory = |steps: &[&BuildStep]| {
-            let lines = steps.iter().map(|step| match &step.words[..] {
+            let lines = steps.iter().map(|step| match &runnable(step)[..] {
                 [shell, flag, line] if shell == "sh" && flag == "-c" => line.clone(),
                 [words @ .., sign, file] if matches!(sign.as_str(), ">" | ">>") => {
                     format!("{} {sign} {}", shell_line(words), quoted(file))
@@ -52,10 +76,13 @@ impl Stack<'_> {
         let projects = || file.ancestors().filter(|it| it.starts_with(&self.folder.root));
         let of_tool = |(marker, wrapper, tool, goal): (&str, &str, &str, &str)| {
             // The modules of a build may need each other.
-            let outermost = projects()
-                .skip_while(|it| !it.join(marker).is_file())
-                .take_while(|it| it.join(marker).is_file())
-                .last()?;
+            let marked = projects().skip_while(|it| !it.join(marker).is_file());
+            let outermost = match tool {
+                "mvn" => {
+                    marked.reduce(|child, parent| if has_module(parent, child) { parent } else { child })?
+                }
+                _ => marked.take_while(|it| it.join(marker).is_file()).last()?,
+            };
             let directory =
                 projects().find(|it| tool == "gradle" && it.join(wrapper).is_file()).unwrap_or(outermost);
             let program =
@@ -63,6 +90,12 @@ impl Stack<'_> {
             let words = [program.as_str()].into_iter().chain(goal.split(' ')).map(String::from).collect();
             Some(BuildStep { place: Default::default(), directory: directory.into(), words })
         };
+        if let Some(step) = untypable(steps) {
+            return format!(
+                "Trial cannot follow {}. Build it as that line does, and copy it here",
+                step.place
+            );
+        }
         match JAR_TOOLS.into_iter().find_map(of_tool).filter(|_| is_jar) {
             _ if !steps.is_empty() => format!("Type `{}`", self.typed_steps(steps)),
             Some(usual) => format!("Type `{}`", self.typed_steps([&usual])),
@@ -79,7 +112,7 @@ impl Stack<'_> {
     ) -> Vec<String> {
         let Some(built) = &service.dockerfile else { return Vec::new() };
         let (name, base, or_build) =
-            (&service.name, built.base.split('@').next().unwrap_or_default(), building(service));
+            (&service.name, built.base.split('@').next().unwrap_or_default(), self.advice.building(service));
         let mut all = Vec::from_iter(
             built
                 .unread
@@ -100,7 +133,14 @@ impl Stack<'_> {
             let Some(file) = entry.local().filter(|it| told.insert(*it)) else { continue };
             let (shown, place) = (self.folder.typed(file), &entry.place);
             if !file.exists() {
-                all.push(format!("`{shown}`, for {place}. {}", self.making(file, &entry.steps)));
+                let mut making = self.making(file, &entry.steps);
+                if let Some(path) = entry.built_at.as_ref().filter(|_| making.starts_with("Type")) {
+                    making += &format!(
+                        ". Then copy the result here: the image has it at {}",
+                        path.to_string_lossy()
+                    );
+                }
+                all.push(format!("`{shown}`, for {place}. {making}"));
             } else if !file.starts_with(&self.folder.root) {
                 all.push(format!(
                     "`{shown}` of {place} is outside the project. Copy it there, or {or_build}"
@@ -126,8 +166,12 @@ impl Stack<'_> {
             );
         }
         all.extend(built.unfollowed.chunk_by(|one, other| one.place == other.place).map(|steps| {
-            let (place, line) = (&steps[0].place, self.typed_steps(steps));
-            format!("the effect of {place}, which Trial cannot check. If the service needs it, type `{line}`, or {or_build}")
+            let place = &steps[0].place;
+            let advice = match untypable(steps) {
+                Some(_) => "do what that line does".into(),
+                None => format!("type `{}`", self.typed_steps(steps)),
+            };
+            format!("the effect of {place}, which Trial cannot check. If the service needs it, {advice}, or {or_build}")
         }));
         all
     }

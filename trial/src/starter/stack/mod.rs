@@ -4,6 +4,7 @@
 //! - `member`: what a service has become.
 //! - `services`: decides that, with `catalog`, `recipes` and `local`.
 //! - `other_servers`: what to type for a well-known server without a recipe.
+//! - `image_advice`: what to type so that a service runs in its image.
 //! - `mounts`, `extracted`, `wrappers`: the files of a Dockerfile, a layered jar, and a database behind a script.
 //! - `startable`, `packages`, `missing`: what a local command lacks, and what the user must type.
 //! - `volumes`, `readiness`: the volumes of a program, and when it starts.
@@ -22,6 +23,7 @@ mod services;
 mod catalog;
 mod recipes;
 mod other_servers;
+mod image_advice;
 mod local;
 mod mounts;
 mod extracted;
@@ -53,6 +55,7 @@ use trial_serve::existing::{
     stack::{ComposeService, ServiceRole},
 };
 
+use image_advice::ImageAdvice;
 use local::Folder;
 pub use member::ServiceLine;
 use member::{Destination, Member, MemberKind};
@@ -91,6 +94,7 @@ struct Stack<'a> {
     options: &'a StackOptions,
     services: &'a [ComposeService],
     folder: &'a Folder,
+    advice: ImageAdvice,
     /// The folder of `files`, counted from the root.
     beside: String,
     files: BTreeMap<String, String>,
@@ -114,8 +118,19 @@ pub fn describe(
         Some(request.file.with_file_name(&name)).filter(|it| folder.inside(it).is_some()).unwrap_or(name);
     let beside = folder.inside(&place).unwrap_or_default();
     let (files, members, built_in_destinations, realms, notes) = Default::default();
-    let mut stack =
-        Stack { options, services, folder, beside, files, members, built_in_destinations, realms, notes };
+    let advice = ImageAdvice::new(request.from, folder, options.no_images);
+    let mut stack = Stack {
+        options,
+        services,
+        folder,
+        advice,
+        beside,
+        files,
+        members,
+        built_in_destinations,
+        realms,
+        notes,
+    };
     for service in services {
         let member = stack.member_of(service)?;
         stack.members.push(member);
@@ -130,6 +145,7 @@ pub fn describe(
     options.without.iter().try_for_each(|name| stack.position("--without", name).map(drop))?;
     stack.add_stubs()?;
     stack.require_application()?;
+    stack.require_dependencies();
     stack.take_readiness()?;
     stack.log_in_to_databases();
     stack.add_load(request.inputs)?;
@@ -174,13 +190,11 @@ impl Stack<'_> {
             .filter(|it| it.became.starts_with("left out") && (it.is_unavailable || unavailable.is_empty()));
         let lines: String = lines.map(|it| format!("; `{}` is {}", it.name, it.became)).collect();
         if !unavailable.is_empty() {
-            let is_built =
-                |it: &ComposeService| it.context.is_some() && unavailable.contains(&it.name.as_str());
-            let (verb, names) =
-                (if self.services.iter().any(is_built) { "build" } else { "pull" }, unavailable.join(" "));
+            let services = self.services.iter().filter(|it| unavailable.contains(&it.name.as_str()));
+            let command = self.advice.command(&Vec::from_iter(services));
             let flag = if self.options.no_images { " without `--no-images`" } else { "" };
             return Err(format!(
-                "none of your own services would run{lines}. Or get the images with `docker compose {verb} {names}`, and repeat this command{flag}"
+                "none of your own services would run{lines}. Or get the images with `{command}`, and repeat this command{flag}"
             ));
         }
         if programs.is_empty() {

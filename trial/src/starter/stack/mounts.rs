@@ -15,7 +15,6 @@ use super::{
     SECRETS, Stack,
     local::{Layout, is_script, small_text},
     member::Member,
-    missing::building,
     services::words_in,
 };
 
@@ -165,7 +164,10 @@ impl Stack<'_> {
         if all.len() > MOST_MOUNTS || all.iter().any(|it| it.trim_end_matches(":ro").matches(':').count() > 1)
         {
             let why = format!("they need more than {MOST_MOUNTS} mounts, or have `:` in their names");
-            member.needs.push(format!("the files of its COPY lines: {why}. Instead, {}", building(service)));
+            member.needs.push(format!(
+                "the files of its COPY lines: {why}. Instead, {}",
+                self.advice.building(service)
+            ));
             all.clear();
         }
         let is_aliased = top.parent().is_some() && !is_unnamed(top);

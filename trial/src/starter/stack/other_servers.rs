@@ -2,8 +2,7 @@
 
 use trial_serve::existing::stack::ComposeService;
 
-use super::{catalog::ImageName, services::base_of};
-use crate::report::commands::quoted;
+use super::{catalog::ImageName, image_advice::ImageAdvice, services::base_of};
 
 /// Their names, and the patterns of their images.
 const SERVERS: [(&str, &str); 30] = [
@@ -42,17 +41,8 @@ const SERVERS: [(&str, &str); 30] = [
 const FROM_DEBIAN: [(&str, &str, &str); 2] =
     [("NATS", "nats-server", "/usr/sbin/nats-server"), ("memcached", "memcached", "memcached")];
 
-/// The end of a sentence that begins with "Type": how a service gets to run in its image.
-pub fn getting_image(service: &ComposeService) -> String {
-    let command = match service.context {
-        Some(_) => format!("docker compose build {}", quoted(&service.name)),
-        None => format!("docker pull {}", quoted(base_of(service))),
-    };
-    format!("`{command}` and then `trial new` again with `--force`")
-}
-
 /// What is missing, if a service that cannot run is such a server.
-pub fn other_server(service: &ComposeService) -> Option<String> {
+pub fn other_server(service: &ComposeService, advice: &ImageAdvice) -> Option<String> {
     let image = ImageName::of(base_of(service));
     let (title, _) = SERVERS.into_iter().find(|(_, images)| image.is_among(images))?;
     let name = &service.name;
@@ -66,7 +56,7 @@ pub fn other_server(service: &ComposeService) -> Option<String> {
     });
     Some(format!(
         "{title}, which has no recipe. Type {}.{} If your test does not need it, add `--without {name}`",
-        getting_image(service),
+        advice.getting(service),
         local.unwrap_or_default()
     ))
 }

@@ -14,7 +14,6 @@ use super::{
     catalog::ImageName,
     local::{Layout, path_with},
     member::{Member, MemberKind, Probe, given},
-    missing::building,
     other_servers::other_server,
     readiness,
     recipes::{self, Recipe},
@@ -87,12 +86,11 @@ impl Stack<'_> {
             _ if typed.is_none() && ImageName::of(base_of(service)).is_registry() => self.registry(service),
             _ => self.program_of(service, typed).unwrap_or_else(|why| {
                 let became = format!("left out: {why}. Give a command by `--run {name}=COMMAND`");
-                let needs = service
-                    .context
-                    .as_ref()
-                    .map(|_| format!("its command. Use `--run {name}=COMMAND`, or {}", building(service)));
+                let needs = service.context.as_ref().map(|_| {
+                    format!("its command. Use `--run {name}=COMMAND`, or {}", self.advice.building(service))
+                });
                 Member {
-                    needs: Vec::from_iter(other_server(service).or(needs)),
+                    needs: Vec::from_iter(other_server(service, &self.advice).or(needs)),
                     is_unavailable: true,
                     ..Member::absent(name, became)
                 }
@@ -102,6 +100,30 @@ impl Stack<'_> {
         member.hosts.extend(service.hosts.iter().filter(is_further).cloned());
         member.ports.clone_from(&service.ports);
         Ok(member)
+    }
+
+    /// Reports each service that cannot run as missing, if a program depends on it.
+    pub(super) fn require_dependencies(&mut self) {
+        let is_program =
+            |name: &str| self.members.iter().any(|it| it.name == name && it.kind == MemberKind::Program);
+        let programs = Vec::from_iter(self.services.iter().filter(|it| is_program(&it.name)));
+        for (member, service) in self.members.iter_mut().zip(self.services) {
+            let name = &service.name;
+            if member.is_unavailable
+                && member.kind == MemberKind::Absent
+                && member.needs.is_empty()
+                && let Some(program) = programs.iter().find(|it| it.depends_on.contains_key(name))
+            {
+                let ways = match base_of(service) {
+                    "" => "Use".into(),
+                    _ => format!("Type {}, or use", self.advice.getting(service)),
+                };
+                member.needs.push(format!(
+                    "this service, on which `{}` depends. {ways} `--run {name}=COMMAND`. If your test does not need it, add `--without {name}`",
+                    program.name
+                ));
+            }
+        }
     }
 
     fn registry(&mut self, service: &ComposeService) -> Member {

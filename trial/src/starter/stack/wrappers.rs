@@ -87,9 +87,9 @@ impl Stack<'_> {
         }
         let is_server = |word: &str| recipe.servers.contains(&name_of(word));
         if let Some(server) = programs.iter().find(|it| is_server(it)) {
-            let verb = if service.context.is_some() { "build" } else { "pull" };
             member.needs.push(format!(
-                "its image, because its script starts `{server}` without {ENTRY_POINT}. Type `docker compose {verb} {name}`"
+                "its image, because its script starts `{server}` without {ENTRY_POINT}. Type {}",
+                self.advice.getting(service)
             ));
         }
         let mut needs = needs_of(&words, &member.env, &layout.home, &layout);

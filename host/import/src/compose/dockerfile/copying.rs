@@ -115,7 +115,13 @@ impl Dockerfile {
                 None => Some(self.context.join(source.strip_prefix("/").unwrap_or(source))),
             };
             let seen = target.of(source, false);
-            added.extend(expected.map(|it| ImageEntry::new(seen, EntrySource::Local(it), place)));
+            let mut entry = expected.map(|it| ImageEntry::new(seen, EntrySource::Local(it), place));
+            if let (Some(entry), Some(stage)) = (&mut entry, stage)
+                && stage.files().local(source).is_none()
+            {
+                stage.bring_beside_sources(source, entry);
+            }
+            added.extend(entry);
         }
         for entry in &mut added {
             entry.place = place.clone();
@@ -173,6 +179,22 @@ impl Dockerfile {
             || self.has_own_runtime && name_of(path).contains("jre")
             || local.is_none() && (has_python || self.has_own_runtime || is_of_machine(path));
         (!is_there).then(|| local.unwrap_or_else(|| self.beside_sources(path)))
+    }
+
+    /// Tells the entry how a result at a path apart from the sources gets beside them.
+    fn bring_beside_sources(&self, path: &Path, entry: &mut ImageEntry) {
+        match path.strip_prefix("/root/.m2/repository") {
+            Ok(rest) if name_of(rest).ends_with(".jar") || name_of(rest).ends_with(".war") => {
+                let line = format!("cp ~/.m2/repository/{} .", escaped(&rest.to_string_lossy(), "*?[]"));
+                entry.steps.clone_from(&self.steps);
+                entry.steps.push(BuildStep {
+                    place: entry.place.clone(),
+                    directory: self.local_directory(&self.workdir),
+                    words: vec!["sh".into(), "-c".into(), line],
+                });
+            }
+            _ => entry.built_at = Some(path.into()),
+        }
     }
 
     /// The place for a file that the image has apart from the sources.

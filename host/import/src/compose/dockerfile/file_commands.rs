@@ -7,9 +7,9 @@ use super::{
     copying::{CopyOrigin, CopyTarget},
     files::{EntrySource, ImageEntry, is_of_system, is_tool},
     patterns::{fits, name_of, normal},
-    run::{RunCommand, is_setting_of_system},
+    run::{RunCommand, is_output, is_setting_of_system},
 };
-use crate::shell::UNKNOWN;
+use crate::shell::{LISTED, UNKNOWN};
 
 impl Dockerfile {
     /// Returns false for a command that is none of these, or is not understood.
@@ -22,7 +22,12 @@ impl Dockerfile {
                 self.entries
                     .extend(paths.map(|it| ImageEntry::new(command.path(it), EntrySource::Directory, place)));
             }
-            ("rm", paths) => paths.iter().for_each(|it| self.remove(&command.path(it))),
+            ("rm", paths) => {
+                // A filter behind `ls` may spare some of the files.
+                for path in paths.iter().filter(|it| !it.contains(LISTED)) {
+                    self.remove(&command.path(path));
+                }
+            }
             ("touch", paths) => {
                 for path in paths.iter().map(|it| command.path(it)) {
                     if self.files().at(&path).is_empty() {
@@ -60,6 +65,9 @@ impl Dockerfile {
     }
 
     fn copy_within(&mut self, command: &RunCommand<'_>, sources: &[&str], word: &str) -> bool {
+        if is_output(word) || word.contains(LISTED) {
+            return false;
+        }
         let target = self.target(command.directory, word);
         if is_setting_of_system(&target.path) {
             return true;

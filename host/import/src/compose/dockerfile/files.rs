@@ -33,6 +33,8 @@ pub struct ImageEntry {
     pub steps: Vec<BuildStep>,
     /// Whether it matters only if a command names it: a downloaded tool.
     pub is_optional: bool,
+    /// Its path in the stage that builds it, if `steps` do not leave it at its source.
+    pub built_at: Option<PathBuf>,
 }
 
 /// The content of an entry.
@@ -61,7 +63,14 @@ pub struct BuildStep {
 
 impl ImageEntry {
     pub(super) fn new(target: PathBuf, source: EntrySource, place: &Place) -> ImageEntry {
-        ImageEntry { target, source, place: place.clone(), steps: Vec::new(), is_optional: false }
+        ImageEntry {
+            target,
+            source,
+            place: place.clone(),
+            steps: Vec::new(),
+            is_optional: false,
+            built_at: None,
+        }
     }
 
     /// The user's file or folder that it needs.

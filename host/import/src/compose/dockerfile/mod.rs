@@ -439,6 +439,7 @@ impl Reader<'_> {
         }
         let mounted = Vec::from_iter(stage.entries[before..].iter().map(|it| it.target.clone()));
         let mut shell = Shell::new(&Variable::all(expander.variables, place), &|_, _| Ok(None), self.budget);
+        shell.keeps_patterns = true;
         shell
             .execute(&instruction.list().unwrap_or_else(|| vec!["sh".into(), "-c".into(), script]), place)?;
         self.run(shell.commands, stage)?;

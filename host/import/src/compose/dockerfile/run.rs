@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     PropertiesError,
-    shell::{ShellCommand, UNKNOWN},
+    shell::{LISTED, ShellCommand, UNKNOWN},
 };
 
 /// The beginnings of commands that leave nothing which the user's machine lacks: they manage users, permissions, caches
@@ -101,10 +101,27 @@ impl<'a> RunCommand<'a> {
         })
     }
 
-    /// A path of the image. The output of a command within it stands for any text.
+    /// A path of the image. The output of a command within it stands for any text, unless it is the whole name.
     pub(super) fn path(&self, word: &str) -> PathBuf {
-        normal(&self.directory.join(word.replace(&format!("{UNKNOWN}$(...)"), "*")))
+        let any = if is_output(word) { format!("{UNKNOWN}$(...)") } else { "*".into() };
+        normal(&self.directory.join(word.replace(LISTED, "").replace(&format!("{UNKNOWN}$(...)"), &any)))
     }
+
+    /// Whether an option relies on an earlier command that is not typed, such as `dotnet restore`.
+    fn needs_earlier_command(&self, option: &str) -> bool {
+        matches!(
+            (self.program, option),
+            ("dotnet", "--no-restore" | "--no-build")
+                | ("mvn", "-o")
+                | ("cargo", "--frozen")
+                | ("mvn" | "gradle" | "cargo" | "npm" | "yarn" | "pnpm", "--offline")
+        )
+    }
+}
+
+/// Whether the last part of a path is wholly the output of a command.
+pub(super) fn is_output(word: &str) -> bool {
+    name_of(word).strip_prefix(UNKNOWN) == Some("$(...)")
 }
 
 pub(super) fn is_setting_of_system(path: &Path) -> bool {
@@ -229,7 +246,7 @@ impl Reader<'_> {
             let typed = format!("{}{slash}", relative(&local, &step.directory).to_string_lossy());
             let is_option =
                 |it: &String| ["-o", "--output"].contains(&it.split('=').next().unwrap_or_default());
-            if let Some(at) = command.shell.words.iter().position(is_option) {
+            if let Some(at) = step.words.iter().position(is_option) {
                 let length = if step.words[at].contains('=') { 1 } else { 2 };
                 step.words.splice(at..at + length, ["-o".into(), typed]);
             }
@@ -261,6 +278,25 @@ impl Reader<'_> {
 }
 
 impl Dockerfile {
+    /// The user's file that the stage has on its `PATH` under this name.
+    fn copied_program(&self, name: &str) -> Option<PathBuf> {
+        if name.contains('/') {
+            return None;
+        }
+        let own = self.environment.get("PATH").map_or("", String::as_str).split(':');
+        let usual = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+        own.chain(usual).filter(|it| it.starts_with('/')).find_map(|folder| {
+            match self.files().at(&Path::new(folder).join(name)).pop()? {
+                ImageEntry { source: EntrySource::Local(local), target, .. }
+                    if target.as_os_str().is_empty() && local.is_file() =>
+                {
+                    Some(local)
+                }
+                _ => None,
+            }
+        })
+    }
+
     /// The command as the user would type it.
     fn step(&self, command: &RunCommand<'_>) -> BuildStep {
         let directory = self.local_directory(command.directory);
@@ -272,7 +308,11 @@ impl Dockerfile {
                 None => word.replace(UNKNOWN, ""),
             }
         };
-        let mut words = Vec::from_iter(command.shell.words.iter().map(typed));
+        let kept = command.shell.words.iter().filter(|it| !command.needs_earlier_command(it));
+        let mut words = Vec::from_iter(kept.map(typed));
+        if let Some(local) = self.copied_program(&command.shell.words[0]) {
+            words[0] = Path::new(".").join(relative(&local, &directory)).to_string_lossy().into();
+        }
         let is_file = |file: &str| !file.starts_with("/dev/") && file.parse::<u8>().is_err();
         if let Some((file, appends)) = command.shell.output.as_ref().filter(|it| is_file(&it.0)) {
             words.extend([if *appends { ">>" } else { ">" }.into(), typed(file)]);

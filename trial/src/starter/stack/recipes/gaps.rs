@@ -7,8 +7,8 @@ use trial_serve::existing::stack::ComposeService;
 use super::texts;
 use crate::starter::stack::{
     catalog::ImageName,
+    image_advice::ImageAdvice,
     member::Member,
-    other_servers::getting_image,
     services::{base_of, words_in},
 };
 
@@ -20,6 +20,7 @@ const CONNECTORS: [(&str, &str); 2] =
 pub struct RecipeUse<'a> {
     pub service: &'a ComposeService,
     pub all: &'a [ComposeService],
+    pub advice: &'a ImageAdvice,
     pub starts_server: bool,
     pub member: &'a mut Member,
     pub notes: &'a mut Vec<String>,
@@ -29,7 +30,7 @@ impl RecipeUse<'_> {
     fn lacks(&mut self, what: &str) {
         self.member
             .needs
-            .push(format!("{what}, which the recipe lacks. Type {}", getting_image(self.service)));
+            .push(format!("{what}, which the recipe lacks. Type {}", self.advice.getting(self.service)));
     }
 
     fn lacks_drivers<'t>(&mut self, named: impl Iterator<Item = &'t str>, installed: &[&str]) {
@@ -113,7 +114,7 @@ pub fn of_connect(usage: &mut RecipeUse<'_>) {
     // The user's own jars may have any class.
     if !texts::mounted_files(usage.service).iter().any(|it| it.name.ends_with(".jar")) {
         for class in classes.into_iter().filter(|it| !is_installed(it)) {
-            let advice = getting_image(usage.service);
+            let advice = usage.advice.getting(usage.service);
             usage
                 .member
                 .needs

@@ -13,7 +13,6 @@ use crate::{
         catalog::ImageName,
         local::is_installed,
         member::{Member, Probe, given},
-        other_servers::getting_image,
         readiness,
         services::{base_of, words_in},
     },
@@ -131,6 +130,7 @@ impl Stack<'_> {
         let starts_server = recipe.starts_server(service);
         self.notes.extend(recipe.note.filter(|_| starts_server).map(|it| format!("{}: {it}", service.name)));
         (recipe.check)(&mut RecipeUse {
+            advice: &self.advice,
             service,
             all: self.services,
             starts_server,
@@ -168,7 +168,9 @@ impl Stack<'_> {
                     || is_installed(first)
                     || first.starts_with('/') && Path::new(first).is_file();
                 if !is_mounted && !is_local && !played.contains(&first) {
-                    member.needs.push(format!("`{first}`. Install it, or type {}", getting_image(service)));
+                    member
+                        .needs
+                        .push(format!("`{first}`. Install it, or type {}", self.advice.getting(service)));
                 }
                 // A script may prepare the data directory.
                 volumes
@@ -236,6 +238,6 @@ impl Stack<'_> {
                 format!("bash {} --install", quoted(&(root + script)))
             }
         };
-        member.needs.push(format!("{}. Type `{command}`, or {}", recipe.title, getting_image(service)));
+        member.needs.push(format!("{}. Type `{command}`, or {}", recipe.title, self.advice.getting(service)));
     }
 }
