@@ -392,3 +392,62 @@ def test_the_advice_for_images_names_the_compose_file(project: Project) -> None:
     compose = "docker compose -f dev.yaml"
     assert f"`{compose} build own && {compose} pull other`" in project.trial(*words, code=2)
     assert f"`{compose} build own` and drop `--no-images`" in project.trial(*words, "--run", "idle=sleep 9")
+
+
+@pytest.mark.parametrize("edit", ["mv prod.conf app.conf", "cp prod.conf app.conf", "echo a > app.conf", "rm app.conf"])
+@pytest.mark.parametrize("end", ["CMD true", TAKE.replace("/a.jar", "/src/target/a.jar")])
+def test_a_change_of_the_sources_before_a_build_stays_missing(project: Project, edit: str, end: str) -> None:
+    files = dict.fromkeys(["app/prod.conf", "app/app.conf", "app/target/a.jar"], "")
+    [line] = needs(project, MAVEN.replace("RUN", f"RUN {edit}\nRUN") + end, files)
+    assert line.startswith("the effect of Dockerfile line 4, which changes the sources")
+
+
+def test_dummy_sources_are_no_change(project: Project) -> None:
+    dockerfile = f"{STAGE}RUN echo a > main.rs && cargo build\nCOPY . .\nRUN cargo build\nCMD true"
+    assert needs(project, dockerfile, {"main.rs": ""}) == []
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "curl -s https://example.invalid/a | jq -r .url > url",
+        "poetry export | pip install no-such -r /dev/stdin",
+        "curl -o /tmp/k.tgz https://example.invalid/k.tgz && tar -xzf /tmp/k.tgz && rm /tmp/k.tgz",
+    ],
+)
+def test_a_command_is_not_advised_without_its_input(project: Project, line: str) -> None:
+    [told] = needs(project, f"{JRE}RUN {line}\nCMD true")
+    assert "Dockerfile line 3" in told and "that line does" in told
+
+
+def test_a_download_without_a_url_is_missing(project: Project) -> None:
+    [line] = needs(project, f"{JRE}RUN wget --input-file url\nCMD true")
+    assert line.startswith("the effect of Dockerfile line 3")
+
+
+@pytest.mark.parametrize(
+    "dockerfile",
+    [
+        "FROM maven\nCOPY app/pom.xml /opt/a/\nRUN mvn -f /opt/a/pom.xml package\nCMD java -jar /opt/a/target/a.jar",
+        f"{MAVEN}{JRE}COPY --from=build /usr/share/maven /opt/maven\nCOPY --from=build /root/.m2 /opt/.m2\nCMD true",
+        "FROM java:8\nCMD true",
+    ],
+)
+def test_a_built_maven_project_lacks_nothing(project: Project, dockerfile: str) -> None:
+    assert needs(project, dockerfile, {"app/pom.xml": "", "app/target/a.jar": ""}) == []
+
+
+def test_a_base_image_is_left_out(project: Project) -> None:
+    services = """\
+  app: { build: ., depends_on: [base] }
+  base: { image: own, build: { dockerfile_inline: FROM maven } }
+  idle: { build: { dockerfile_inline: FROM maven } }
+"""
+    told = imported(project.write(services, {"Dockerfile": "FROM own\nCMD true"}))
+    assert "base image" in told["base"]["is"] and not told["base"].get("needs")
+    assert "`--without idle`" in told["idle"]["needs"][0]
+
+
+def test_a_bind_from_a_windows_drive_gets_a_note(project: Project) -> None:
+    project.write('  app: { build: ., volumes: ["C:/Users/me/.m2:/root/.m2"] }', {"Dockerfile": f"{JRE}CMD true"})
+    assert "has a colon" in " ".join(project.new("--stack").split())

@@ -86,6 +86,12 @@ impl ServiceReader<'_> {
     fn volume(&self, item: &Value, service: &mut Service) -> Result<Option<ComposeVolume>, PropertiesError> {
         let is_read_only = flag_at(item, &["read_only"])?.unwrap_or_default();
         Ok(Some(match (item.text_at(&["type"]).unwrap_or_default(), text_at(item, &["source"])) {
+            ("bind", Some(path)) if path.contains(':') => {
+                service
+                    .runtime
+                    .note(format!("`volumes`: the source {} has a colon, and is not mounted", shown(&path)));
+                return Ok(None);
+            }
             ("bind", Some(path)) => ComposeVolume::Bind(self.loader.path(&path), is_read_only),
             ("bind", None) => {
                 return Err(item

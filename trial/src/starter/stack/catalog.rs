@@ -51,7 +51,7 @@ const LOGINS: [LoginServer; 6] = [
 ];
 /// Images that add only a language or common tools to a command.
 const RUNTIMES: &str = "alpine busybox debian ubuntu bash kcat kafkacat python pypy uv node bun deno golang ruby php perl rust \
-                        elixir *jdk* *jre* eclipse-temurin amazoncorretto maven gradle dotnet/*";
+                        elixir java *jdk* *jre* eclipse-temurin amazoncorretto maven gradle dotnet/*";
 /// Words in the name of a service or an image that runs once.
 const JOBS: &str = "init setup seed seeder migrat* flyway liquibase dbmate goose alembic";
 

@@ -172,6 +172,17 @@ impl<'a> Layout<'a> {
         {
             layout.workdir = seen.clone();
         }
+        // `java -jar /app/target/a.jar` without a WORKDIR has its project beside /app/pom.xml.
+        let has_named_result = |project: &&Path| {
+            line.split_whitespace().any(|it| Path::new(it).starts_with(project.join("target")))
+        };
+        if layout.workdir.parent().is_none() && layout.places.iter().all(|it| it.1.parent().is_some()) {
+            let poms = layout.places.iter().filter(|it| it.1.ends_with("pom.xml"));
+            let project = poms.filter_map(|it| it.1.parent()).find(has_named_result).map(Path::to_path_buf);
+            if let Some(project) = project {
+                layout.workdir = project;
+            }
+        }
         if let Some(home) = layout.find(".").filter(|it| it.is_dir()).or_else(|| layout.beside(&line)) {
             layout.home = home;
         }

@@ -28,7 +28,9 @@ const JAR_TOOLS: [(&str, &str, &str, &str); 3] = [
 
 /// The step that needs the output of another command, and so cannot be typed.
 fn untypable(steps: &[BuildStep]) -> Option<&BuildStep> {
-    steps.iter().find(|step| step.words.iter().any(|it| it.contains("$(...)") || it.contains("`...`")))
+    steps.iter().find(|step| {
+        step.needs_input || step.words.iter().any(|it| it.contains("$(...)") || it.contains("`...`"))
+    })
 }
 
 /// The words of a step. A script without the permission to execute gets its interpreter.
@@ -88,7 +90,12 @@ impl Stack<'_> {
             let program =
                 if directory.join(wrapper).is_file() { format!("./{wrapper}") } else { tool.into() };
             let words = [program.as_str()].into_iter().chain(goal.split(' ')).map(String::from).collect();
-            Some(BuildStep { place: Default::default(), directory: directory.into(), words })
+            Some(BuildStep {
+                place: Default::default(),
+                directory: directory.into(),
+                words,
+                needs_input: false,
+            })
         };
         if let Some(step) = untypable(steps) {
             return format!(
@@ -159,12 +166,18 @@ impl Stack<'_> {
             };
             let (names, step) = (names[..names.len().min(MOST_NAMED)].join(", "), &install.step);
             let kind = if install.language == Language::Python { "Python" } else { "Node" };
-            let line = self.typed_steps([step]);
+            let advice = match untypable(std::slice::from_ref(step)) {
+                Some(_) => "Install them as that line does".into(),
+                None => format!("Type `{}`", self.typed_steps([step])),
+            };
             all.extend(
                 (!names.is_empty())
-                    .then(|| format!("the {kind} packages {names}{more}, for {}. Type `{line}`", step.place)),
+                    .then(|| format!("the {kind} packages {names}{more}, for {}. {advice}", step.place)),
             );
         }
+        all.extend(built.edits_before_builds().into_iter().map(|place| {
+            format!("the effect of {place}, which changes the sources before a build. Trial cannot check it. If the service needs it, make that change and build again, or {or_build}")
+        }));
         all.extend(built.unfollowed.chunk_by(|one, other| one.place == other.place).map(|steps| {
             let place = &steps[0].place;
             let advice = match untypable(steps) {

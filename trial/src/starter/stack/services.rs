@@ -85,9 +85,12 @@ impl Stack<'_> {
             }
             _ if typed.is_none() && ImageName::of(base_of(service)).is_registry() => self.registry(service),
             _ => self.program_of(service, typed).unwrap_or_else(|why| {
+                if self.is_base_image(service) {
+                    return Member::absent(name, "left out: the base image of another service".into());
+                }
                 let became = format!("left out: {why}. Give a command by `--run {name}=COMMAND`");
                 let needs = service.context.as_ref().map(|_| {
-                    format!("its command. Use `--run {name}=COMMAND`, or {}", self.advice.building(service))
+                    format!("its command. Use `--run {name}=COMMAND`, or {}. If your test does not need it, add `--without {name}`", self.advice.building(service))
                 });
                 Member {
                     needs: Vec::from_iter(other_server(service, &self.advice).or(needs)),
@@ -100,6 +103,17 @@ impl Stack<'_> {
         member.hosts.extend(service.hosts.iter().filter(is_further).cloned());
         member.ports.clone_from(&service.ports);
         Ok(member)
+    }
+
+    /// Whether a service has no command, and another service's Dockerfile starts from its image.
+    fn is_base_image(&self, service: &ComposeService) -> bool {
+        let is_own = |base: &String| {
+            service.images.iter().any(|it| it.trim_end_matches(":latest") == base.trim_end_matches(":latest"))
+        };
+        let built = self.services.iter().filter_map(|it| it.dockerfile.as_ref());
+        words_in(service).is_empty()
+            && other_server(service, &self.advice).is_none()
+            && built.flat_map(|it| &it.built_bases).any(is_own)
     }
 
     /// Reports each service that cannot run as missing, if a program depends on it.

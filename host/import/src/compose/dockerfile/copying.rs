@@ -13,9 +13,10 @@ use super::{
 };
 use crate::{Place, listed};
 
-/// What the user's machine has, too: certificates, time zones, users and shared libraries.
+/// What the user's machine has, too: certificates, time zones, users, shared libraries and tools.
 const OF_MACHINE: &str = "/etc/ssl /etc/pki /etc/passwd /etc/group /etc/localtime /etc/timezone /etc/nsswitch.conf \
-                          /usr/share/zoneinfo /usr/share/ca-certificates /usr/local/go /usr/local/bundle /usr/local/lib /usr/lib /lib /opt/java";
+                          /usr/share/zoneinfo /usr/share/ca-certificates /usr/local/go /usr/local/bundle /usr/local/lib /usr/lib /lib /opt/java \
+                          /usr/share/maven";
 /// Folders with installed packages. The packages are checked by their names.
 const OF_PACKAGES: [&str; 5] = ["node_modules", ".venv", "venv", "wheels", "site-packages"];
 const ARCHIVES: [&str; 6] = [".tar", ".tar.gz", ".tgz", ".tar.xz", ".tar.bz2", ".tar.zst"];
@@ -53,6 +54,7 @@ impl CopyTarget {
 
 fn is_of_machine(path: &Path) -> bool {
     OF_MACHINE.split(' ').any(|it| path.starts_with(it))
+        || ["/root/.m2", "/root/.m2/repository"].iter().any(|it| path == Path::new(it))
 }
 
 impl Dockerfile {
@@ -139,6 +141,16 @@ impl Dockerfile {
             add_new(&mut self.steps, &stage.steps);
             add_new(&mut self.unread, &stage.unread);
             add_new(&mut self.unfollowed, &stage.unchecked_steps(&paths, &added, takes_sources));
+            add_new(&mut self.built_bases, &stage.built_bases);
+            add_new(&mut self.edits, &Vec::from_iter(stage.edits.iter().filter(|it| it.is_built).cloned()));
+        } else if matches!(origin, CopyOrigin::Context) {
+            for edit in &mut self.edits {
+                let mut files = added.iter().filter_map(|entry| {
+                    Some(normal(&entry.local()?.join(edit.path.strip_prefix(&entry.target).ok()?)))
+                });
+                let is_replaced = files.any(|it| it.is_file());
+                edit.is_replaced |= is_replaced;
+            }
         }
         self.entries.extend(added);
     }
@@ -191,6 +203,7 @@ impl Dockerfile {
                     place: entry.place.clone(),
                     directory: self.local_directory(&self.workdir),
                     words: vec!["sh".into(), "-c".into(), line],
+                    needs_input: false,
                 });
             }
             _ => entry.built_at = Some(path.into()),
@@ -231,6 +244,7 @@ impl Dockerfile {
             place: place.clone(),
             directory,
             words: words.iter().map(|it| (*it).into()).collect(),
+            needs_input: false,
         };
         let (is_optional, entry) = (is_tool(&seen), ImageEntry::new(seen, EntrySource::Local(local), place));
         self.entries.push(ImageEntry { steps: vec![step], is_optional, ..entry });
@@ -246,7 +260,8 @@ impl Dockerfile {
         let (archive, folder) = (typed_path(&archive, "*?[]"), typed_path(&name, ""));
         let line = format!("mkdir -p {folder} && tar -xf {archive} -C {folder}");
         let words = vec!["sh".into(), "-c".into(), line];
-        let step = BuildStep { place: place.clone(), directory: self.context.clone(), words };
+        let step =
+            BuildStep { place: place.clone(), directory: self.context.clone(), words, needs_input: false };
         let entry = ImageEntry::new(target.path.clone(), EntrySource::Local(self.context.join(name)), place);
         self.entries.push(ImageEntry { steps: vec![step], ..entry });
         true

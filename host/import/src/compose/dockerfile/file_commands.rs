@@ -5,7 +5,7 @@ use std::path::Path;
 use super::{
     Dockerfile,
     copying::{CopyOrigin, CopyTarget},
-    files::{EntrySource, ImageEntry, is_of_system, is_tool},
+    files::{EntrySource, ImageEntry, SourceEdit, is_of_system, is_tool},
     patterns::{fits, name_of, normal},
     run::{RunCommand, is_output, is_setting_of_system},
 };
@@ -41,7 +41,9 @@ impl Dockerfile {
                 return self.copy_within(command, sources, target);
             }
             ("echo" | "printf" | "cat", _) => return self.write(command),
-            ("curl" | "wget", _) => self.fetch(command),
+            ("curl" | "wget", _) if command.arguments.iter().any(|it| it.contains("://")) => {
+                self.fetch(command)
+            }
             ("java", _)
                 if command.has(&["extract"])
                     && command.arguments.iter().any(|it| it.starts_with("-Djarmode=")) =>
@@ -55,6 +57,32 @@ impl Dockerfile {
             _ => return false,
         }
         true
+    }
+
+    /// The changes among the sources that a command is about to make, if it is followed.
+    pub(super) fn edits_of(&self, command: &RunCommand<'_>) -> Vec<SourceEdit> {
+        let operands = command.operands();
+        let output = command.shell.output.as_ref().map(|it| it.0.as_str());
+        let (removed, written): (&[&str], Option<&str>) = match (command.program, &operands[..]) {
+            ("mv", [sources @ .., target]) => (sources, Some(*target)),
+            ("cp" | "ln", [.., target]) => (&[], Some(*target)),
+            ("rm", paths) => (paths, None),
+            ("echo" | "printf" | "cat", _) => (&[], output),
+            _ => return Vec::new(),
+        };
+        let local = |word: &str| self.files().local(&command.path(word));
+        let removed = removed.iter().copied().filter(|word| local(word).is_some_and(|it| it.is_file()));
+        removed
+            .chain(written.filter(|word| local(word).is_some()))
+            .map(|word| command.path(word))
+            .filter(|path| !is_tool(path) && !is_setting_of_system(path))
+            .map(|path| SourceEdit {
+                path,
+                place: command.shell.place.clone(),
+                is_built: false,
+                is_replaced: false,
+            })
+            .collect()
     }
 
     fn remove(&mut self, pattern: &Path) {

@@ -59,6 +59,20 @@ pub struct BuildStep {
     pub directory: PathBuf,
     /// The program and its arguments.
     pub words: Vec<String>,
+    /// Whether it reads a pipe or a downloaded file, and so cannot be typed alone.
+    pub needs_input: bool,
+}
+
+/// A change that a `RUN` line makes among the copied sources. A local build lacks it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct SourceEdit {
+    /// The changed path in the stage.
+    pub(super) path: PathBuf,
+    pub(super) place: Place,
+    /// Whether a build has run since.
+    pub(super) is_built: bool,
+    /// Whether a `COPY` has since put the user's file there.
+    pub(super) is_replaced: bool,
 }
 
 impl ImageEntry {

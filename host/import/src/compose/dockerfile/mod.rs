@@ -24,8 +24,8 @@ use std::{
 };
 
 use copying::CopyOrigin;
-use files::StageFiles;
 pub use files::{BuildStep, EntrySource, ImageEntry};
+use files::{SourceEdit, StageFiles};
 pub use packages::{Language, PackageInstall};
 pub use patterns::{fits, name_of, names_in, normal, relative};
 pub(super) use services::read_all;
@@ -91,6 +91,10 @@ pub struct Dockerfile {
     pub unread: Vec<String>,
     /// Whether its `.dockerignore` leaves out `.env`.
     pub ignores_dotenv: bool,
+    /// The images of other services that it or its earlier stages name in `FROM`.
+    pub built_bases: Vec<String>,
+    /// The changes to its sources, and to those of the stages from which it copies.
+    edits: Vec<SourceEdit>,
     /// The real folder of its context.
     context: PathBuf,
     /// `ARG`.
@@ -239,7 +243,12 @@ impl Reader<'_> {
             return Err("it names no image. Set its ARG in `build.args`".into());
         }
         match self.stage(&base) {
-            Some(earlier) => *stage = earlier,
+            Some(earlier) => {
+                *stage = earlier;
+                if !self.stages.iter().any(|it| it.0.eq_ignore_ascii_case(&base)) {
+                    stage.built_bases.push(base);
+                }
+            }
             None => (stage.entrypoint, stage.base) = (bases::entry_point(&base).unwrap_or_default(), base),
         }
         stage.context = self.context.canonicalize().unwrap_or_else(|_| self.context.into());
@@ -252,7 +261,8 @@ impl Reader<'_> {
     fn spend(&self, stage: &Dockerfile, place: &Place) -> Result<(), PropertiesError> {
         stage.check_size(place)?;
         let variables = stage.environment.values().chain(stage.arguments.values()).map(String::len);
-        let parts = (1 + stage.steps.len()) * (1 + stage.entries.len()) + stage.commands.len();
+        let parts =
+            (1 + stage.steps.len()) * (1 + stage.entries.len()) + stage.commands.len() + stage.edits.len();
         self.budget.spend(variables.sum::<usize>() + 16 * parts, place)
     }
 
@@ -440,9 +450,10 @@ impl Reader<'_> {
         let mounted = Vec::from_iter(stage.entries[before..].iter().map(|it| it.target.clone()));
         let mut shell = Shell::new(&Variable::all(expander.variables, place), &|_, _| Ok(None), self.budget);
         shell.keeps_patterns = true;
+        let piped = run::piped_commands(&script);
         shell
             .execute(&instruction.list().unwrap_or_else(|| vec!["sh".into(), "-c".into(), script]), place)?;
-        self.run(shell.commands, stage)?;
+        self.run(shell.commands, &piped, stage)?;
         stage.entries.retain(|it| it.place != *place || !mounted.contains(&it.target));
         Ok(())
     }
@@ -455,6 +466,13 @@ impl Dockerfile {
             EntrySource::Local(local) if local.exists() => Some((local, &entry.target)),
             _ => None,
         })
+    }
+
+    /// The instructions that change a source file before a build.
+    pub fn edits_before_builds(&self) -> Vec<&Place> {
+        let mut places = Vec::from_iter(self.edits.iter().filter(|it| it.is_built).map(|it| &it.place));
+        places.dedup();
+        places
     }
 
     /// Fails if it has too many entries, or too much text in them.

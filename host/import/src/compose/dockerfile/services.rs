@@ -128,8 +128,7 @@ fn join_cluster(service: &mut Service, budget: &Budget) -> Result<(), Properties
     }
     // The script of an unknown image makes settings of the variables, in a way that cannot be followed.
     if (is_known || !has_variables) && service.entrypoint.is_none() {
-        let own =
-            |words: &[String]| (!words.is_empty()).then(|| (words.to_vec(), service.place.clone()));
+        let own = |words: &[String]| (!words.is_empty()).then(|| (words.to_vec(), service.place.clone()));
         service.entrypoint = own(&built.entrypoint);
         service.command = service.command.take().or(own(&built.command));
     }
