@@ -2315,7 +2315,7 @@ events! {
         delay: Duration,
     } => write!(f, "{} ms", Millis(*delay));
 
-    /// The container of a pod has failed at least three times in a row.
+    /// The container of a pod has failed at least three times in a row, or the pod never gets ready.
     PodCrashLoop = 247, "pod.loop" by Server {
         /// How often.
         failures: u32,
@@ -2334,7 +2334,7 @@ events! {
         by: String,
     } => f.write_str(by);
 
-    /// A rolling update or a drain may not delete a pod yet.
+    /// A pod may not be deleted or created yet.
     PodSpared = 250, "pod.spare" by Server {
         /// The reason.
         why: String,
